@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
+	"github.com/belfry-io/belfry/internal/joblinks"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -19,6 +20,10 @@ type definitionResponse struct {
 	Created bool     `json:"created,omitempty"`
 	Changed []string `json:"changed,omitempty"` // fields that a PATCH changed
 	Ignored string   `json:"ignored,omitempty"` // why the definition was not stored
+
+	Warnings []string `json:"warnings,omitempty"` // joins and downstream jobs that cannot work with this definition
+
+	old, stored *core.Job // old is nil if the job is new
 }
 
 // describe records the result of storing j in place of old, which is nil if the job does not exist.
@@ -31,6 +36,10 @@ func (a *definitionResponse) describe(old, j *core.Job) (err error) {
 	case j.Revision < old.Revision:
 		stored, a.Changed = *old, nil
 		a.Ignored = fmt.Sprintf("revision %d is lower than the stored revision %d", j.Revision, old.Revision)
+	}
+	a.stored = &stored
+	if old != nil {
+		a.old = new(*old) // an edit overwrites *old
 	}
 	a.ETag, err = etag(&stored)
 	return err
@@ -108,14 +117,28 @@ func (q *request) put() (any, error) {
 	if err := a.describe(nil, j); err != nil {
 		return nil, err
 	}
+	if err := q.store(j, a); err != nil {
+		return nil, err
+	}
+	return q.withWarnings(a), nil
+}
+
+// withWarnings adds the warnings about the links of the stored definition to a.
+func (q *request) withWarnings(a *definitionResponse) *definitionResponse {
+	a.Warnings = joblinks.NewChecker(q.api.s).CheckJoinsOf(q.Context(), a.old, a.stored).Warnings()
+	return a
+}
+
+// store stores a definition under the request's conditions, and records the result in a.
+func (q *request) store(j *core.Job, a *definitionResponse) error {
 	s := q.api.s
 	match := q.Header.Get("If-Match")
 	if q.Header.Get("If-None-Match") == "*" {
 		a.Created = true
-		return a, s.Create(q.Context(), *j)
+		return s.Create(q.Context(), *j)
 	}
 	if match != "" {
-		return a, s.Edit(q.Context(), j.ID, func(old *core.Job) error {
+		return s.Edit(q.Context(), j.ID, func(old *core.Job) error {
 			if err := errors.Join(unchanged(match, old), a.describe(old, j)); err != nil {
 				return err
 			}
@@ -123,7 +146,7 @@ func (q *request) put() (any, error) {
 			return nil
 		})
 	}
-	return a, q.replace(j, a)
+	return q.replace(j, a)
 }
 
 // replace stores a definition without a condition, and records the result in a.
@@ -183,7 +206,10 @@ func (q *request) patch() (any, error) {
 		*j = *now
 		return err
 	})
-	return a, err
+	if err != nil {
+		return nil, err
+	}
+	return q.withWarnings(a), nil
 }
 
 // patched returns a copy of j with a patch applied. The stored payload bypasses the job file parser,

@@ -13,7 +13,8 @@ func TestJoinShowsMissingAndUnlinkedJobs(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
-		b.want(http.StatusCreated, "", "PUT", "jobs/report", `{"handler": "work", "schedule": "manual", "requires": ["a", "b", "c"], "requires_within": "6h"}`)
+		b.want(http.StatusCreated, `"warnings":["report will wait forever, because its required job a does not exist`,
+			"PUT", "jobs/report", `{"handler": "work", "schedule": "manual", "requires": ["a", "b", "c"], "requires_within": "6h"}`)
 		b.put(core.Job{ID: "a", Handler: "work", Schedule: core.Manual(), OnSuccess: []string{"report"}}, hourly("b", "work"))
 		b.read("POST", "/api/v1/jobs/a/runs", "")
 		time.Sleep(10 * time.Second)
@@ -30,6 +31,10 @@ func TestJoinShowsMissingAndUnlinkedJobs(t *testing.T) {
 		b.want(http.StatusOK, `"changed":["requires"]`, "PATCH", "jobs/report", `{"requires": ["a", "b"]}`)
 		b.want(http.StatusOK, `"requires":["a","b"],"requires_within":"6h0m0s"`, "GET", "jobs/report", "")
 		b.shows("GET", "jobs/report", "", "unlinked:", false)
+		if resp := b.read("PATCH", "/api/v1/jobs/report", `{"priority": 1}`); resp["warnings"] != nil {
+			t.Errorf("a correct join has the warnings %v", resp["warnings"])
+		}
+		b.want(http.StatusOK, "b has no on_success link to report", "PATCH", "jobs/b", `{"on_end": null}`)
 
 		b.want(http.StatusUnprocessableEntity, `"field":"requires"`, "PATCH", "jobs/report", `{"schedule": "every 1h"}`)
 		b.want(http.StatusUnprocessableEntity, "set requires as well", "PATCH", "jobs/report", `{"requires": null}`)

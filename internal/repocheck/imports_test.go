@@ -114,7 +114,7 @@ func rules() []rule {
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, "internal/strictjson", collector, watch, jobsyntax},
+			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, "internal/strictjson", collector, watch, jobsyntax},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
@@ -135,6 +135,7 @@ func rules() []rule {
 			dir: "internal/daysoff", own: []string{"core", textfile, timetext},
 			external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"},
 		},
+		{dir: "internal/joblinks", own: []string{"core", health, timetext}},
 		{dir: why, own: []string{"core", explain, health, termtext, timetext}},
 		{dir: health, own: []string{"core", expiry, explain, timetext, jobsyntax}},
 		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},

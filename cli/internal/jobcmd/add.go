@@ -11,8 +11,8 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/fieldflag"
-	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/joblinks"
 )
 
 func addCommand(env *cmdutil.Env) *cli.Command {

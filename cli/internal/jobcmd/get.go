@@ -19,7 +19,6 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
-	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
@@ -29,6 +28,7 @@ import (
 	"github.com/belfry-io/belfry/internal/daysoff"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
+	"github.com/belfry-io/belfry/internal/joblinks"
 	"github.com/belfry-io/belfry/internal/why"
 )
 

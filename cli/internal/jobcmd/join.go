@@ -4,10 +4,10 @@ import (
 	"io"
 	"slices"
 
-	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/joblinks"
 )
 
 // joinRows writes one row for each required job, followed by a hint and the warnings.

@@ -8,9 +8,9 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
-	"github.com/belfry-io/belfry/cli/internal/joblinks"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/health"
+	"github.com/belfry-io/belfry/internal/joblinks"
 	"github.com/belfry-io/belfry/jobfile"
 )
 

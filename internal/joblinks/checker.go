@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -29,7 +28,7 @@ func linksOf(job *core.Job, source *core.Source) *core.JobStatus {
 // A Checker checks the joins that a set of changed jobs affects. It keeps only joins and
 // their required jobs in memory.
 type Checker struct {
-	store   client.JobReader
+	store   health.JobReader
 	joins   map[string]bool  // IDs of the jobs to check
 	jobs    health.KnownJobs // definitions that are known; nil if the job does not exist
 	skipped map[string]bool  // jobs that could not be read
@@ -39,7 +38,7 @@ type Checker struct {
 }
 
 // NewChecker returns a Checker that reads from store the jobs that it was not told about.
-func NewChecker(store client.JobReader) *Checker {
+func NewChecker(store health.JobReader) *Checker {
 	return &Checker{
 		store:      store,
 		joins:      map[string]bool{},
