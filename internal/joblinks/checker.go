@@ -174,7 +174,7 @@ func (c *Checker) brokenLinks(ctx context.Context, join string) []Broken {
 
 func (c *Checker) checkWindow(ctx context.Context, join string) *WideWindow {
 	ids := c.requiredBy(ctx, join)
-	if len(ids) == 0 || c.jobs[join].RequiresWithin == 0 {
+	if len(ids) == 0 {
 		return nil
 	}
 	var required []*core.Job
@@ -183,6 +183,9 @@ func (c *Checker) checkWindow(ctx context.Context, join string) *WideWindow {
 		if job := c.jobs[id]; job != nil && !job.Deleted {
 			required = append(required, &job.Job)
 		}
+	}
+	if c.jobs[join].RequiresWithin == 0 {
+		return missingWindow(join, required, time.Now())
 	}
 	return wideWindow(&c.jobs[join].Job, required, time.Now())
 }

@@ -50,7 +50,8 @@ type MissingValue struct {
 	Param      string `json:"param"`
 }
 
-// A WideWindow is a time window that reaches the next round, so that one failure shifts all later pairs.
+// A WideWindow is a time window that is missing or reaches the next round, so that one failure shifts
+// all later pairs.
 type WideWindow struct {
 	Job     string `json:"job"`
 	Problem string `json:"problem"`
