@@ -39,6 +39,7 @@ type Judge struct {
 	Starters JoinStarters
 
 	upstream map[string][]*core.JobStatus // see upstreamOf
+	rated    map[string]*core.JobStatus   // see ratedMember
 }
 
 // JobProblems returns the problems of one job. Unlike [Judge.Health], it is not safe for concurrent use.
@@ -61,7 +62,7 @@ func (x *Judge) JobProblems(j *core.JobStatus) []Problem {
 	add(x.delay(j), x.hungRun(j))
 	if j.Paused == nil && !j.Deleted {
 		add(x.ratedFailure(j), x.blockedJoin(j), x.aheadOfClock(j))
-		add(x.silence(j, found), skipping(j), removed(j))
+		add(x.silence(j, found), skipping(j), removed(j), x.ineffectiveLimit(j))
 	}
 	add(miscounted(j))
 	return x.withoutSymptoms(found)

@@ -30,6 +30,7 @@ const (
 	TasksFailed     Kind = "tasks-failed"
 	JobSkipping     Kind = "job-skipping"
 	JobRemoved      Kind = "job-removed"
+	JobSetting      Kind = "job-setting"
 	PodFailing      Kind = "pod-failing"
 	PodSilent       Kind = "pod-silent"
 	PodStuck        Kind = "pod-stuck"
@@ -96,6 +97,7 @@ var kinds = []kindInfo{
 	{TasksFailed, AreaTasks, "%s has failed", "%s have failed"},
 	{JobSkipping, AreaJobs, "%s cannot keep up with its schedule", "%s cannot keep up with their schedules"},
 	{JobRemoved, AreaJobs, "%s was removed from its job file", "%s were removed from their job file"},
+	{JobSetting, AreaJobs, "%s can exceed a limit", ""},
 	{PodFailing, AreaPods, "%s fails what other pods complete", "%s fail what other pods complete"},
 	{PodSilent, AreaPods, "%s stopped sending heartbeats", ""},
 	{PodStuck, AreaPods, "%s has stuck handlers", "%s have stuck handlers"},

@@ -1,0 +1,67 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/timetext"
+	"github.com/belfry-io/belfry/internal/explain"
+)
+
+// ineffectiveLimit returns the problem of a valid definition that escapes a limit, or nil.
+func (x *Judge) ineffectiveLimit(j *core.JobStatus) *Problem {
+	if j.IsTask() {
+		return nil
+	}
+	return cmp.Or(x.missingGroupRate(j), shortMisfireLimit(j))
+}
+
+// missingGroupRate reports a job that lacks the rate of another job in its group. An override gives all
+// members a rate.
+func (x *Judge) missingGroupRate(j *core.JobStatus) *Problem {
+	if j.Group == "" || j.GroupRate.Starts > 0 {
+		return nil
+	}
+	other := x.ratedMember(j.Group)
+	setsRate := func(o core.Override) bool { return o.Group == j.Group && o.Rate.Starts > 0 }
+	if other == nil || slices.ContainsFunc(x.Overrides, setsRate) {
+		return nil
+	}
+	return &Problem{
+		Kind: JobSetting, Severity: Notice,
+		Cause:  fmt.Sprintf("the job has no group_rate, so its starts do not count towards the rate that %s sets for the group %s", other.ID, j.Group),
+		Remedy: fmt.Sprintf("give it the same rate with belfry job update %s --group-rate %s", explain.ShellQuote(j.ID), other.GroupRate),
+	}
+}
+
+// ratedMember returns a known job of the group that has a rate, or nil.
+func (x *Judge) ratedMember(group string) *core.JobStatus {
+	if x.rated == nil {
+		x.rated = map[string]*core.JobStatus{}
+		for i := range x.Jobs {
+			if j := &x.Jobs[i]; j.GroupRate.Starts > 0 && !j.Deleted {
+				x.rated[j.Group] = j
+			}
+		}
+	}
+	return x.rated[group]
+}
+
+// shortMisfireLimit reports a misfire.until that ends before a fire time counts as missed.
+func shortMisfireLimit(j *core.JobStatus) *Problem {
+	if j.Misfire.Until == 0 || j.Next.IsZero() {
+		return nil
+	}
+	threshold := j.MisfireAfter(j.Next)
+	if threshold <= j.Misfire.Until {
+		return nil
+	}
+	until := timetext.Short(j.Misfire.Until)
+	return &Problem{
+		Kind: JobSetting, Severity: Notice,
+		Cause:  fmt.Sprintf("misfire.until is %s, but a run can start up to %s late without counting as missed", until, timetext.Short(threshold)),
+		Remedy: "lower misfire.after with belfry job update " + explain.ShellQuote(j.ID) + " --misfire-after " + until,
+	}
+}
