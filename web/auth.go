@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"reflect"
@@ -160,11 +161,24 @@ func (a *api) credentials(ctx context.Context, r *http.Request) (user, error) {
 		name, write := o.User(r)
 		return user{name: sanitizeName(name), access: everything(write)}, nil
 	case o.Token == "" && o.ReadToken == "" && !o.RequireToken:
+		a.warnIfExposed(ctx)
 		return user{access: everything(true)}, nil
 	case bearer:
 		return a.byToken(ctx, token)
 	}
 	return a.byCookie(ctx, r)
+}
+
+// warnIfExposed logs the first request that a handler without authentication gets over the network.
+func (a *api) warnIfExposed(ctx context.Context) {
+	local, ok := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	if !ok || local.IP.IsLoopback() {
+		return
+	}
+	a.exposed.Do(func() {
+		a.opts.Logger.WarnContext(ctx, "the belfry API accepts requests from the network without authentication; "+
+			"set web.Options.Token, or set web.Options.User if your own middleware authenticates them", slog.String("address", local.String()))
+	})
 }
 
 // byIdentity returns the user that a reverse proxy has authenticated.

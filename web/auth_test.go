@@ -151,3 +151,17 @@ func TestMetrics(t *testing.T) {
 		}
 	})
 }
+
+func TestOpenHandlerWarnsOnceIfExposed(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		for i, listener := range []string{"127.0.0.1", "192.0.2.1", "192.0.2.1"} {
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(listener)})
+			b.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/api/v1/me", http.NoBody))
+			if got, want := strings.Count(b.logged.String(), "without authentication"), min(i, 1); got != want {
+				t.Errorf("%d warnings after request %d, want %d", got, i, want)
+			}
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
+	"sync"
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
@@ -82,6 +83,7 @@ type api struct {
 	streams   chan struct{} // semaphore that limits the open streams
 	charts    chan struct{} // semaphore that limits the duration charts that are reading the archive
 	shutdown  shutdownSignals
+	exposed   sync.Once // see warnIfExposed
 }
 
 // maxStreams is the maximum number of open streams. Each stream rereads its resource once a second.
