@@ -33,9 +33,9 @@ x-pod: &pod
     #
     # Each pod stores its data inside its container, because the pods start and stop together and
     # replicas cannot share a volume. To keep the data, give each member its own volume and a
-    # stable host name, and remove leave=true, which lets the last pod finish without the others.
+    # stable host name.
     BELFRY_BACKEND: "raft://:${BELFRY_RAFT_SECRET:-a-secret-for-the-four-pod-test-alone}@scheduler-leader:7000,\
-      scheduler-1:7000,scheduler-2:7000,scheduler-3:7000?dir=/var/lib/belfry/raft&leave=true" # store
+      scheduler-1:7000,scheduler-2:7000,scheduler-3:7000?dir=/var/lib/belfry/raft" # store
   volumes:
     - evidence:/evidence
   stop_grace_period: 40s # longer than the pod's drain timeout

@@ -247,7 +247,7 @@ func raftRestarts() []fault {
 	return []fault{
 		{
 			name: "leader drains", description: "The leader receives SIGTERM while it has active runs. It transfers leadership, leaves the cluster and is restarted.", duration: 6 * time.Second,
-			pods: raftPods(long...), raft: &raftNeeds{},
+			pods: raftPods(long...), raft: &raftNeeds{query: "leave=true"},
 			inject: func(s *testEnv) {
 				leader := s.leader()
 				s.pods[leader].Interrupt()
@@ -256,7 +256,7 @@ func raftRestarts() []fault {
 				s.waitHealthy()
 			},
 		},
-		rolling("rolling restart", "Each pod in turn drains and leaves the cluster. A new pod starts with the same data directory.", ""),
+		rolling("rolling restart", "Each pod in turn drains and leaves the cluster. A new pod starts with the same data directory.", "leave=true"),
 		rolling("rolling restart, leave=false", "Each pod in turn drains and is restarted, but remains a member while it is down.", "leave=false"),
 	}
 }
