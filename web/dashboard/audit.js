@@ -18,7 +18,7 @@ export const page = {
 	},
 	do: {
 		rollback({ id, entry }) {
-			ask(`Roll back ${id}?`, [h('p', 'The job gets the definition that it had before this change. Later edits are undone too.')], 'Roll back', async () => {
+			ask(`Roll back ${id}?`, [h('p', 'The job gets the definition that it had before this change. Later edits are undone too. If the job was deleted, its counts start at zero, also for its maximum runs.')], 'Roll back', async () => {
 				await api('POST', `jobs/${path(id)}/rollback`, { entry });
 				toast(`${id} rolled back`);
 			});

@@ -139,9 +139,9 @@ export const page = {
 			const form = { ...job, handler: k ? job.does : job.handler }, old = before ? typed(before.definition) : {};
 			form.schedule = await stored(form);
 			want = changes(form, old, before?.definition);
-			const { ignored } = await api(before ? 'PATCH' : 'PUT', 'jobs/' + path(form.id), want, before ? { 'If-Match': before.etag } : { 'If-None-Match': '*' });
+			const { ignored, warnings = [] } = await api(before ? 'PATCH' : 'PUT', 'jobs/' + path(form.id), want, before ? { 'If-Match': before.etag } : { 'If-None-Match': '*' });
 			if (ignored) throw new Problem({ title: 'nothing was saved: ' + ignored });
-			toast(before ? `Saved ${form.id}` : `Added ${form.id}`);
+			toast([before ? `Saved ${form.id}` : `Added ${form.id}`, ...warnings].join('. Warning: '));
 			location.hash = '#/jobs/' + path(form.id);
 		} catch (e) {
 			problems = {};

@@ -1,7 +1,7 @@
 // The job page. It shows the job's past and future fire times in a row and explains the selected
 // one.
 import { h, mark, rel, at, hm, both, parts, link, button, plural, span, tone, word, api, poll, latestOnly, path, times, city, cap, kindOf, now, cutNote, logLink, retryText } from './lib.js';
-import { choices } from './fields.js';
+import { choices, labels } from './fields.js';
 import { does } from './builtin.js';
 import { advice, readable } from './advice.js';
 import { jobTarget } from './access.js';
@@ -209,8 +209,8 @@ function repeat(d, o, runs) {
 		{ 'data-id': d.id, 'data-fire': o.nominal || o.fire, 'data-params': JSON.stringify(o.params) }));
 }
 
-// Labels for the fields of the job's definition.
-const names = { schedule: 'Schedule', requires: 'Requires', requires_within: 'Time window', handler: 'Handler', command: 'Command', url: 'URL', message: 'Message', payload: 'Payload', params: 'Parameters', queue: 'Queue', days_off: 'Excluded dates', timeout: 'Timeout', retry: 'Retries', overlap: 'If still running', misfire: 'If missed', recover: 'If its pod dies', every_pod: 'On every pod', on_success: 'After success', on_failure: 'After a failure', on_end: 'After each run', labels: 'Labels' };
+// Labels for the job's definition, in order. The field of a built-in handler follows the handler.
+const names = { schedule: labels.schedule, handler: labels.handler, command: 'Command', url: 'URL', message: 'Message', ...labels };
 
 function definition(d, id) {
 	const all = { handler: id, queue: 'default', ...d.definition }, c = d.counts, g = d.group_status, k = does[all.handler], rest = Object.keys(all.payload || {}).some(x => x !== k?.key && x !== 'shell'), said = k && !rest && k.read(all.payload || {});

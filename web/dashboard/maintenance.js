@@ -76,8 +76,8 @@ function hold() {
 	];
 	ask('Hold new starts', fields, 'Hold', async v => {
 		const until = v.until ? instant(v.until) : undefined;
-		await api('PUT', 'maintenance/hold', { reason: v.reason, queue: v.queue.trim(), strict: strict.checked, until });
-		toast('The hold has started');
+		const { warnings } = await api('PUT', 'maintenance/hold', { reason: v.reason, queue: v.queue.trim(), strict: strict.checked, until });
+		toast(['The hold has started', ...warnings].join('. Warning: '));
 	}, preset);
 }
 
