@@ -47,9 +47,9 @@ func (c *Client) refusal(method string, resp *http.Response, lost func(error) er
 	case kind == "no-answer":
 		return c.Unreachable(&StoreError{errors.New(p.Detail)})
 	case kind == "no-token" && c.Token == "":
-		e.text = c.URL + " requires a token, and none is set; set BELFRY_TOKEN, or add ?token_file=FILE to the URL"
+		e.text = c.URL + " requires a token, and none is set; set BELFRY_API_TOKEN, or add ?token_file=FILE to the URL"
 	case kind == "no-token":
-		e.text = c.URL + ": " + p.Detail + "; set BELFRY_TOKEN or token_file to a valid token"
+		e.text = c.URL + ": " + p.Detail + "; set BELFRY_API_TOKEN or token_file to a valid token"
 	case wrongURL:
 		e.text = fmt.Sprintf("%s is a path of the API, which the command adds itself; use the dashboard's URL, %s", c.URL, strings.TrimSuffix(c.URL, excess))
 	case kind == "not-found":

@@ -42,7 +42,7 @@ func (env *Env) connect(ctx context.Context, c *cli.Context) (s client.Client, d
 		return nil, nil, err
 	}
 	if IsMemory(url) {
-		return nil, nil, Usagef("--backend: the memory backend is private to one process, so this command cannot access its jobs; use belfry demo, or belfry pod --leader --jobs-file FILE")
+		return nil, nil, Usagef("--backend: the memory backend is private to one process, so this command cannot access its jobs; use belfry demo, or belfry pod --jobs-file FILE")
 	}
 	return env.ConnectURL(ctx, url)
 }
