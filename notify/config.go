@@ -28,7 +28,7 @@ type Config struct {
 // A Receiver is a destination for notifications. Exactly one of URL, Mail and Handler must be set.
 type Receiver struct {
 	// Name identifies the receiver. The default is the receiver's position in the list, starting at
-	// 1. An unnamed receiver keeps its queue and alerts if it is moved or edited, but not both at once.
+	// 1. Queued notices and open alerts belong to the name, so set it if there are several receivers.
 	Name string `yaml:"name"`
 
 	// Labels limits the receiver to jobs that have all of these labels. By default, the receiver
@@ -69,6 +69,7 @@ type Receiver struct {
 	RoutingKey string `yaml:"routing_key"`
 
 	expanded []string // the values of ${env:...} and ${file:...}
+	unnamed  bool     // Name is the default
 }
 
 // Parse reads a Config from YAML. It expands two kinds of placeholders:
@@ -101,7 +102,12 @@ func Parse(text []byte, env func(string) (string, bool)) (*Config, error) {
 // Warnings describes the unsafe settings of a Config that [Parse] has returned.
 func (c *Config) Warnings() (warnings []string) {
 	for i := range c.Receivers {
-		if r := &c.Receivers[i]; r.Handler != "" && len(r.expanded) > 0 {
+		r := &c.Receivers[i]
+		if r.unnamed && len(c.Receivers) > 1 {
+			warnings = append(warnings, fmt.Sprintf("%s: the receiver has no name, so a change of the order would give its open alerts to another; "+
+				"add name: %q, which keeps them", receiverPath(i), r.Name))
+		}
+		if r.Handler != "" && len(r.expanded) > 0 {
 			warnings = append(warnings, receiverPath(i)+".body: the values of ${env:...} and ${file:...} are stored in a job's payload, "+
 				`which viewers can read; pass a secret in the payload's "secrets" field instead`)
 		}
@@ -177,7 +183,8 @@ func (c *Config) check() error {
 	for i := range c.Receivers {
 		r, at := &c.Receivers[i], receiverPath(i)
 		if r.Name == "" {
-			r.Name = defaultName(i)
+			r.Name = strconv.Itoa(i + 1)
+			r.unnamed = true
 		}
 		if seen[r.Name] {
 			invalid(at+".name", fmt.Sprintf("%q is used by more than one receiver", r.Name), "give each receiver a unique name")

@@ -75,15 +75,12 @@ func (m *Mail) recipients() []string {
 	return slices.DeleteFunc(all, func(to string) bool { return slices.Contains(m.skip, to) })
 }
 
-// addressInfix separates the receiver from the address in the name of an address's queue.
-const addressInfix = " to "
-
 // only returns a receiver for a single mail address. Its queue holds the mail that the address has
 // missed.
 func (r *Receiver) only(address string) *Receiver {
 	single, m := *r, *r.Mail
 	m.To, m.skip = []string{address}, nil
-	single.Name, single.Mail = r.Name+addressInfix+address, &m
+	single.Name, single.Mail = r.Name+" to "+address, &m
 	return &single
 }
 

@@ -96,7 +96,6 @@ func (n *Notifier) check(ctx context.Context, inUse *state) (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.followReceivers(n.config.Receivers)
 	m.updateIncidentNames(x.Pods)
 	x.Migrating = x.Migrating || migration != nil
 	if x.tasksErr != nil {

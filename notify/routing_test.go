@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -179,31 +178,19 @@ func TestBacklogReachesTheReceiversOfItsLaterTasks(t *testing.T) {
 	})
 }
 
-func TestUnnamedReceiversCanBeReordered(t *testing.T) {
+func TestUnnamedReceiverAmongOthersWarns(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		up, down := Receiver{URL: "http://up"}, Receiver{URL: "http://down"}
-		other := Receiver{URL: "http://other", Prefixes: []string{"other/"}}
-		r := newRig(t, Receiver{URL: "http://removed"}, down, up, other, Receiver{URL: "http://typo"})
-		r.respond = func(host string, _ *Message) error {
-			if host != "up" {
-				return errors.New("unreachable")
-			}
-			return nil
-		}
-		if _, err := r.s.Enqueue(t.Context(), core.Task{Handler: "bad", AtMostOnce: true}); err != nil {
+	for receivers, want := range map[string]int{
+		`[{url: "http://a"}]`:                               0,
+		`[{url: "http://a"}, {url: "http://b"}]`:            2,
+		`[{url: "http://a", name: "1"}, {url: "http://b"}]`: 1,
+	} {
+		c, err := Parse([]byte("receivers: "+receivers), nil)
+		if err != nil {
 			t.Fatal(err)
 		}
-		r.fail(1, 0)
-		r.run("unreachable")
-
-		r.respond = nil
-		r.n = notifier(t, r.store, r.s, other, up, Receiver{URL: "http://new"}, down, Receiver{URL: "http://corrected"})
-		r.n.client.Transport = r
-		if err := r.s.Delete(t.Context(), "job-1"); err != nil {
-			t.Fatal(err)
+		if got := c.Warnings(); len(got) != want {
+			t.Errorf("%s: got %q, want %d warnings", receivers, got, want)
 		}
-		all := []string{"bad~* failing 1", "job-1 failing 0", "job-1 recovered 0"}
-		r.wantRouted(map[string][]string{"up": all, "down": all, "corrected": all, "new": all[:1], "other": nil})
-	})
+	}
 }

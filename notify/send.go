@@ -30,9 +30,7 @@ const (
 	maxRetryAfter     = 24 * time.Hour
 )
 
-const (
-	handlerTimeout = 10 * time.Minute // the default of [Receiver.Timeout]
-)
+const handlerTimeout = 10 * time.Minute // the default of [Receiver.Timeout]
 
 // errRefused marks a failure that may be specific to one message. Other messages to the same
 // receiver may still succeed.

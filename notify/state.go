@@ -38,7 +38,6 @@ type state struct {
 
 	StoreChecked time.Time                 `json:"store_checked,omitzero"`
 	Deliveries   map[string]openDeliveries `json:"deliveries,omitempty"` // by receiver
-	Unnamed      map[uint32]string         `json:"unnamed,omitempty"`    // default names of receivers, by fingerprint
 
 	checkErr error // set if part of the check failed; the run returns it after sending the notices
 
