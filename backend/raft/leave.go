@@ -22,7 +22,7 @@ const leaveTimeout = 5 * time.Second
 func (n *node) prepareShutdown() {
 	logDeparture(n.log, &n.settings, n.servers())
 	switch {
-	case n.settings.Stay:
+	case n.stays():
 		n.holdQuorum()
 		n.stepDown()
 	case !n.pollVoters(n.voters()).survivesRemoval():
@@ -31,6 +31,12 @@ func (n *node) prepareShutdown() {
 	case !n.leave():
 		n.holdQuorum()
 	}
+}
+
+// stays reports whether this member remains in the cluster when it stops. The host list can promise
+// more members than the cluster has, and a sole voter that stayed would stop the others.
+func (n *node) stays() bool {
+	return n.settings.Stay && (!n.settings.stayIsDefault || len(n.voters()) >= membership.MinFaultTolerantVoters)
 }
 
 // logDeparture logs what the shutdown of a member means for a cluster of three voters, which has no

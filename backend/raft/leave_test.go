@@ -5,8 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestLeaveDefault(t *testing.T) {
@@ -42,5 +45,28 @@ func TestLeaveDefault(t *testing.T) {
 		if got := log.String(); !strings.Contains(got, c.logged) || c.logged == "" && got != "" {
 			t.Errorf("%s: the log is %q, want %q", name, got, c.logged)
 		}
+	}
+}
+
+func TestListedMemberStaysOnlyAmongThreeVoters(t *testing.T) {
+	listed, err := ParseURL("raft://127.0.0.1:1,127.0.0.1:2,127.0.0.1:3?dir=d&listen=127.0.0.1:1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for members, voters := range map[int]int{2: 1, 3: 3} {
+		bubble.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			c.base.Stay, c.base.stayIsDefault = listed.Stay, listed.stayIsDefault
+			c.awaitVoters(c.grow(members).mem[0], voters, members-voters)
+			if err := c.mem[0].Close(); err != nil {
+				t.Fatal(err)
+			}
+			if err := createOnce(t, c.mem[1], time.Minute, "after"); err != nil {
+				t.Fatalf("a write after one of %d members has stopped: %v", members, err)
+			}
+			if got := len(c.mem[1].node.voters()); got != voters {
+				t.Errorf("%d members left %d voters, want %d", members, got, voters)
+			}
+		})
 	}
 }

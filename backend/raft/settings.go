@@ -53,7 +53,8 @@ type Settings struct {
 	// If Fatal is nil, the member logs the error and exits the process with code 70.
 	Fatal func(error)
 
-	leaveIsSet bool // the URL has a "leave" parameter
+	leaveIsSet    bool // the URL has a "leave" parameter
+	stayIsDefault bool // the URL's host list has set Stay
 
 	self    string            // this member's entry in Hosts, or Advertise if no entry matches
 	network transport.Network // nil means TCP

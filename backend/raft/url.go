@@ -28,7 +28,8 @@ const defaultPort = "7000"
 // the secret from that file. See docs/operations/raft.md for all parameters.
 //
 // Without a "leave" parameter, [Settings.Stay] is set if the member may vote and the URL lists its
-// advertised address among at least three hosts.
+// advertised address among at least three hosts. That default applies only while the cluster has at
+// least three voters.
 //
 // Errors from ParseURL match [core.ErrInvalid] and never contain the secret.
 func ParseURL(raw string) (Settings, error) {
@@ -41,6 +42,7 @@ func ParseURL(raw string) (Settings, error) {
 	}
 	if !s.leaveIsSet {
 		s.Stay = s.isListedVoter()
+		s.stayIsDefault = s.Stay
 	}
 	return s, nil
 }
