@@ -92,8 +92,9 @@ func (c *Comparison) Validate() error {
 		refuse(a != Boundary && a != Evenly, "arrival", fmt.Sprintf("%q is not an arrival pattern", a), "use boundary, spread or both")
 	}
 	processes := c.Workload.Pods
-	if c.Repeats == 0 && c.Tasks == 0 {
-		processes = MaxPods // a named task workload starts extra processes for Raft members
+	hasMixed := c.Tasks != 0 || slices.ContainsFunc(c.TaskLoads, func(l TaskLoad) bool { return l.Name == mixedLoad })
+	if c.Repeats == 0 && !hasMixed {
+		processes = MaxPods // any other task workload starts extra processes for Raft members
 	}
 	for i, e := range c.Entrants {
 		again := slices.ContainsFunc(c.Entrants[:i], func(x Entrant) bool { return x.Name == e.Name })

@@ -70,7 +70,7 @@ func (s *taskLoadSpec) runsOn(e Entrant) bool {
 
 func taskLoads() []taskLoadSpec {
 	return []taskLoadSpec{
-		{name: mixedLoad, tasks: 25_000, etcdTasks: 25_000, run: (*taskLoadRun).mixed, eager: true},
+		{name: mixedLoad, tasks: 25_000, run: (*taskLoadRun).mixed, eager: true},
 		{name: "submit", tasks: 60_000, etcdTasks: 60_000, run: (*taskLoadRun).submitAndRun},
 		{name: "drain", tasks: 200_000, etcdTasks: 200_000, run: (*taskLoadRun).drain},
 		{name: "enqueue", tasks: 10_000, etcdTasks: 10_000, run: (*taskLoadRun).enqueue},
