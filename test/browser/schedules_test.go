@@ -46,6 +46,7 @@ func TestFormEditsUnionIntervalAndJoin(t *testing.T) {
 		see("needs an on_success link"), see("After all required jobs have succeeded"))
 	v.fitsPhones("join-form")
 	v.saveAs(`"requires":["orders","` + longJob + `"],"requires_within":"6h0m0s"`)
+	v.do("the warning", see("Saved report. Warning: "), click("#toasts button"), wait(`!document.querySelector("#toasts p")`))
 	before := v.definition("report")
 	v.do("edit nothing", edit, see("needs an on_success link"))
 	v.saveAs(before)

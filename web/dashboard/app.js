@@ -268,7 +268,7 @@ document.addEventListener('submit', e => {
 	if (!what) return;
 	e.preventDefault();
 	if (what === 'query') filter();
-	else page.submit(draw, toast);
+	else page.submit(draw);
 });
 document.addEventListener('input', e => {
 	if (e.target.id === 'q') { clearTimeout(typing); typing = setTimeout(filter, 150); }

@@ -8,6 +8,14 @@ export const toast = (text, undo) => {
 	setTimeout(() => t.remove(), 8000);
 };
 
+// report is like toast, but a message with warnings stays until the user dismisses it.
+export function report(text, warnings) {
+	if (!warnings?.length) return toast(text);
+	const t = h('p', [text, ...warnings].join('. Warning: '), h('button', { type: 'button' }, 'Dismiss'));
+	t.lastChild.addEventListener('click', () => t.remove());
+	document.getElementById('toasts').append(t);
+}
+
 // ask opens a dialog and passes its field values to submit. If submit throws, the dialog stays open
 // and shows the error.
 export function ask(title, fields, verb, submit, change, leave = 'Cancel') {

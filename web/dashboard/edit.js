@@ -1,6 +1,7 @@
 // The form for creating and editing a job. It previews the schedule's fire times as the user types.
 import { h, button, plural, api, poll, latestOnly, json, path, Problem, here, both, cap, sentence, days } from './lib.js';
 import { main, usage, upstream, usual, rare, more, known, typed, changes } from './fields.js';
+import { report } from './dialog.js';
 import * as schedules from './schedule_fields.js';
 import { does } from './builtin.js';
 import { can, scopesOf, jobTarget } from './access.js';
@@ -126,7 +127,7 @@ export const page = {
 		clearTimeout(timer);
 		timer = setTimeout(explain ? updatePreview : search, 120, again, e.value);
 	},
-	async submit(again, toast) {
+	async submit(again) {
 		let want;
 		try {
 			if (!job.id) throw new Problem({ errors: [{ field: 'id', problem: 'a name is required' }] });
@@ -139,9 +140,9 @@ export const page = {
 			const form = { ...job, handler: k ? job.does : job.handler }, old = before ? typed(before.definition) : {};
 			form.schedule = await stored(form);
 			want = changes(form, old, before?.definition);
-			const { ignored, warnings = [] } = await api(before ? 'PATCH' : 'PUT', 'jobs/' + path(form.id), want, before ? { 'If-Match': before.etag } : { 'If-None-Match': '*' });
+			const { ignored, warnings } = await api(before ? 'PATCH' : 'PUT', 'jobs/' + path(form.id), want, before ? { 'If-Match': before.etag } : { 'If-None-Match': '*' });
 			if (ignored) throw new Problem({ title: 'nothing was saved: ' + ignored });
-			toast([before ? `Saved ${form.id}` : `Added ${form.id}`, ...warnings].join('. Warning: '));
+			report(before ? `Saved ${form.id}` : `Added ${form.id}`, warnings);
 			location.hash = '#/jobs/' + path(form.id);
 		} catch (e) {
 			problems = {};
