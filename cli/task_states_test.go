@@ -100,15 +100,32 @@ func TestTaskHasOneStateEverywhere(t *testing.T) {
 	})
 }
 
-func TestPauseOfARunningTaskWarns(t *testing.T) {
+func TestPauseOfARunningTaskIsRefused(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
 		x.start(core.Options{Name: "a"})
 		x.inject(siteFaults{work: take(10 * time.Second)})
 		x.enqueue(1, core.Task{ID: "1"})
 		x.wait(5 * time.Second)
-		if _, out := x.try("job pause work~1"); !strings.Contains(out, "neither this attempt nor its retries") {
-			x.t.Errorf("the output is %q", out)
+		if code, out := x.try("job pause work~1"); code == 0 || !strings.Contains(out, "the task has started") {
+			x.t.Errorf("exit code %d: %q", code, out)
+		}
+
+		x.run("task cancel work~1")
+		x.enqueue(1, core.Task{ID: "1", At: time.Now().Add(time.Minute)})
+		x.run("job pause work~1") // the running attempt is not this task's
+	})
+}
+
+func TestWhyShowsThePassedDeadlineOfAWaitingTask(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		x.enqueue(1, core.Task{ID: "1", Deadline: time.Now().Add(time.Minute)})
+		for _, passed := range []bool{false, true} {
+			if _, out := x.try("why work~1"); strings.Contains(out, "deadline") != passed {
+				x.t.Errorf("passed is %v, but the output is %q", passed, out)
+			}
+			x.wait(2 * time.Minute)
 		}
 	})
 }

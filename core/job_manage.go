@@ -152,8 +152,8 @@ func (s *Scheduler) Delete(ctx context.Context, id string) error {
 // Pause does nothing if the existing pause ends later than the given time. To shorten a pause, call
 // [Scheduler.Resume] and pause the job again.
 //
-// Pause returns [ErrNotFound] if the job does not exist. It returns [ErrInvalid] for a task that waits
-// for a retry or is snoozed, because the pause would not stop that task.
+// Pause returns [ErrNotFound] if the job does not exist. It returns [ErrInvalid] for a task that has
+// started and not finished, because the pause would not stop that task.
 func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Time) error {
 	if len(reason) > validate.MaxReason {
 		return fmt.Errorf("pause job %q: %w", id, &FieldError{

@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -88,15 +89,18 @@ func retryEvent(state *step.State) step.Event {
 	return step.Event{Type: step.EventRetryNow}
 }
 
-// pauseTask applies a pause event, unless the task waits for a retry. A pause holds back only fire
-// times, and such a task has none left.
+// pauseTask applies a pause event, unless the task has started and not finished. A pause holds back only
+// fire times, and such a task has none left. That includes a failed task whose manual retry is queued.
 func (s *Scheduler) pauseTask(ctx context.Context, id string, pause step.Event) error {
 	req := newTaskRequest("pause", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
-		if len(state.Runs) > 0 && state.Runs[0].Attempt > 1 && !state.HasClaim() {
+		started := func(r step.Run) bool { // a cancelled run can belong to an earlier task with this ID
+			return r.Cancel == "" && (!r.Fresh() || r.Manual())
+		}
+		if slices.ContainsFunc(state.Runs, started) {
 			return step.Event{}, &FieldError{
 				Field:   "id",
-				Problem: "the task waits for a retry, which a pause does not stop",
-				Remedy:  "reschedule or cancel the task, or hold its group or queue",
+				Problem: "the task has started, and a pause stops neither an attempt nor its retries",
+				Remedy:  "cancel the task, reschedule it between attempts, or hold its group or queue",
 			}
 		}
 		return pause, nil

@@ -328,7 +328,11 @@ func TestJobOperationsCannotRepeatOrHideATask(t *testing.T) {
 		later := c.Enqueue(core.Task{At: time.Now().Add(time.Minute), Group: "auth0|123"}).Job
 		fails, works := c.Enqueue(core.Task{ID: "fails"}).Job, c.Enqueue(core.Task{Retention: time.Minute}).Job
 		time.Sleep(time.Second)
-		c.Must(errors.Join(s.Pause(ctx, fails, "", time.Time{}), s.Pause(ctx, works, "", time.Time{})))
+		if err := s.Pause(ctx, fails, "", time.Time{}); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("the pause of a running task returned %v", err)
+		}
+		c.Must(s.Cancel(ctx, c.Job(works).Pending[0].Trigger, "allows a pause during the attempt"))
+		c.Must(s.Pause(ctx, works, "", time.Time{}))
 		time.Sleep(5 * time.Second)
 		for _, id := range []string{later, works} {
 			_, run := s.RunNow(ctx, id)
@@ -360,6 +364,20 @@ func TestPauseRefusesARetryingTask(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		if n := len(c.Ran(id)); n != 1 {
 			t.Errorf("the task had %d attempts, want 1", n)
+		}
+	})
+}
+
+func TestPauseRefusesAQueuedManualRetry(t *testing.T) {
+	fail := func(context.Context, core.Run) error { return core.Permanent(errors.New("broken")) }
+	clustertest.WithPods(t, 1, fail, func(t *testing.T, c *clustertest.Cluster) {
+		id := c.Enqueue(core.Task{}).Job
+		time.Sleep(2 * time.Second)
+		c.StopAll()
+		_, err := c.Client().RetryTask(t.Context(), id)
+		c.Must(err)
+		if err := c.Client().Pause(t.Context(), id, "", time.Time{}); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("the pause returned %v", err)
 		}
 	})
 }

@@ -65,6 +65,8 @@ func TaskSummary(j *core.JobStatus, now time.Time) string {
 		return text + "; to run it again: belfry task retry " + id
 	case state == core.TaskFinished:
 		return text + "; belfry removes the task when its retention ends"
+	case state != core.TaskRunning && TaskExpired(j, now):
+		text += "; its deadline has passed, so it will fail instead of starting"
 	}
 	return text + "; to cancel it: belfry task cancel " + id
 }

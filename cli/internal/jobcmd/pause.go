@@ -68,9 +68,6 @@ func pauseJob(ctx context.Context, s client.Client, ch *change, reason string, u
 	if err != nil || j.Paused == nil {
 		return err
 	}
-	if j.TaskState(time.Now()) == core.TaskRunning {
-		ch.detail = "the task is running, and the pause stops neither this attempt nor its retries; to stop them, run belfry task cancel " + explain.ShellQuote(j.ID)
-	}
 	if ch.Waiting = waitingRuns(&j); until.IsZero() {
 		return nil
 	}
