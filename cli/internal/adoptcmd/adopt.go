@@ -53,12 +53,12 @@ func (a *adoption) table(w io.Writer) {
 	fmt.Fprintln(w, "\n"+repeatWarning)
 }
 
-// repeatWarning describes the work that a restored store cannot know was already done.
+// repeatWarning describes the work and the revocations that a restored store has forgotten.
 const repeatWarning = `Pods repeat any work that is unfinished in the restored data, even if the work finished after the
-backup was taken. This applies to runs, retries, backfills and downstream runs.
-A repeated backfill or downstream run has a new BELFRY_TRIGGER, but the
-same BELFRY_NOMINAL or BELFRY_AFTER. Counts, including the count for max_runs, continue from the
-restored data.`
+backup was taken. This applies to runs, retries, backfills and downstream runs. A repeated backfill
+or downstream run has a new BELFRY_TRIGGER and a new BELFRY_IDEMPOTENCY_KEY, so deduplicate it by
+BELFRY_NOMINAL or BELFRY_AFTER. Counts, including the count for max_runs, continue from the restored
+data. Tokens that were revoked after the backup are valid again, so check belfry token list.`
 
 func runAdopt(env *cmdutil.Env, c *cli.Context) error {
 	if _, err := cmdutil.OutputFormat(c); err != nil {

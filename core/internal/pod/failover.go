@@ -141,9 +141,7 @@ func (pod *Pod) probe() bool {
 	defer cancel()
 	stamp, err := pod.client.SendEmpty(ctx)
 	if s, ok := pod.store.(adopter); ok && pod.opts.Adopt && errors.Is(err, errs.ErrEpoch) {
-		if _, err := s.Adopt(ctx); err != nil {
-			return false
-		}
+		pod.adoptStore(ctx, s, err.Error())
 		stamp, err = pod.client.SendEmpty(ctx)
 	}
 	if err != nil {

@@ -36,7 +36,7 @@ type rollbackReporter interface {
 // repeat the fire times whose outcomes were lost.
 func (pod *Pod) adoptAtStart(ctx context.Context, store rollbackReporter) {
 	if problem := pod.reportedRollback(ctx, store); problem != "" {
-		pod.adoptForOthers(ctx, store, problem)
+		pod.adoptStore(ctx, store, problem)
 	}
 }
 
@@ -47,7 +47,7 @@ func (pod *Pod) rollbackDuty(store rollbackReporter) duty.Duty {
 	check := func(ctx context.Context) time.Duration {
 		problem := pod.reportedRollback(ctx, store)
 		if problem != "" && reported {
-			pod.adoptForOthers(ctx, store, problem)
+			pod.adoptStore(ctx, store, problem)
 			pod.probe() // passes the new epoch to the loop
 		}
 		reported = problem != "" && !reported
@@ -63,7 +63,11 @@ func (pod *Pod) reportedRollback(ctx context.Context, store rollbackReporter) st
 	return problem
 }
 
-func (pod *Pod) adoptForOthers(ctx context.Context, store adopter, problem string) {
+const adoptionRisk = "unfinished work in the restored data runs again, backfill and downstream runs with new idempotency keys, " +
+	"and recently revoked tokens can be valid again; check for repeated work, and run belfry token list"
+
+// adoptStore tries to accept the store's current data, and logs the result.
+func (pod *Pod) adoptStore(ctx context.Context, store adopter, problem string) {
 	ctx, cancel := context.WithTimeout(ctx, pod.opts.SessionTTL/2)
 	defer cancel()
 	log := cmp.Or(pod.opts.Logger, slog.Default()).With(slog.String("pod", pod.opts.Name), slog.String("rollback", problem))
@@ -72,7 +76,7 @@ func (pod *Pod) adoptForOthers(ctx context.Context, store adopter, problem strin
 		log.WarnContext(ctx, "could not adopt the rolled-back store; retrying", slog.Any("error", err))
 		return
 	}
-	log.WarnContext(ctx, "adopted the rolled-back store; all pods resume", slog.String("epoch", epoch))
+	log.WarnContext(ctx, "adopted the rolled-back store; all pods resume", slog.String("epoch", epoch), slog.String("risk", adoptionRisk))
 }
 
 // staleJobs lists the jobs whose records the pod read in an earlier epoch. A restored store can

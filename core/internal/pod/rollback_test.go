@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -127,6 +129,21 @@ func TestNewPodAdoptsForBlockedPods(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAutomaticAdoptionLogsItsRisk(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		var log strings.Builder
+		c.StartWith(c.Store.Connect(), core.Options{Adopt: true, Logger: slog.New(slog.NewTextHandler(&log, nil))}, nil)
+		time.Sleep(5 * time.Second)
+		c.Store.Empty()
+		time.Sleep(15 * time.Second)
+		c.StopAll()
+		if !strings.Contains(log.String(), "new idempotency keys") {
+			t.Errorf("the log is %q", log.String())
+		}
+	})
 }
 
 // An adoption skips only the fire times that were overdue when the pods resumed.
