@@ -13,7 +13,10 @@ import (
 // interrupted.
 const migrationStalled = 15 * time.Second
 
-const movedRemedy = "use that backend, and stop the pods of this one"
+const (
+	movedRemedy     = "use that backend, and stop the pods of this one"
+	evacuatedRemedy = "use that backend, and empty this one or repeat the move back once it has space"
+)
 
 // Migration describes a store's migration status as a problem. The problem is severe unless a command
 // is working on the migration and can finish it.
@@ -46,10 +49,22 @@ func Migration(m *core.Migration, now time.Time) Problem {
 	if silent := now.Sub(m.Updated); silent > migrationStalled {
 		p.Severity = Severe
 		p.Cause += fmt.Sprintf("; the command has reported no progress for %v", silent.Round(time.Second))
+		if mayBeEvacuated(m) {
+			p.Remedy += "; but if this backend filled up and the move back to " + peer + " has finished, " + evacuatedRemedy
+		}
 	} else if m.Silent {
 		p.Severity = Severe
 		p.Cause += "; " + explain.SilentSource
 		p.Remedy = explain.SilentSourceRemedy
 	}
 	return p
+}
+
+// mayBeEvacuated reports whether the store's jobs may all have moved back. A full store cannot record
+// that, so its status looks like an interrupted migration.
+func mayBeEvacuated(m *core.Migration) bool {
+	if m.Reverses {
+		return m.Role == core.MigrationSource
+	}
+	return m.Role == core.MigrationTarget
 }
