@@ -235,6 +235,18 @@ func taskProblemCases() []problemCase {
 		{kind: health.TasksStalled, severity: health.Severe, notifies: true, why: "work~2", advice: "belfry task cancel", create: hangFirstOrderedTask},
 		{kind: health.TasksStalled, severity: health.Severe, notifies: true, why: "work~1", advice: "belfry job resume", create: pauseFirstOrderedTask},
 		{
+			kind: health.TasksOld, severity: health.Severe, notifies: true, why: "work~1", advice: "let these tasks finish",
+			create: func(x *site) {
+				x.run("maintenance hold --queue q --reason repair")
+				x.pods["a"].stop()
+				x.pods["monitor"].stop()
+				x.enqueue(1, core.Task{ID: "1"})
+				x.wait(41 * 24 * time.Hour)
+				x.start(core.Options{Name: "monitor", Queues: []string{core.DefaultQueue}})
+			},
+			fix: func(x *site) { x.run("task cancel work~1") },
+		},
+		{
 			kind: health.TasksLate, severity: health.Severe, notifies: true, why: "work~1", advice: "start more pods",
 			create: func(x *site) {
 				x.start(core.Options{Name: "a", QueueMaxWaits: map[string]time.Duration{"q": time.Minute}})

@@ -53,6 +53,10 @@ type Survey struct {
 	// that is paused or has run for as long. Oldest is that task, and Count and Since describe the others.
 	BlockedGroups []OverdueTasks `json:",omitempty"`
 
+	// OldTasks describes the tasks that have been due for 40 days, for whatever reason. After 48 days,
+	// a task loses its place in the order.
+	OldTasks []OverdueTasks `json:",omitempty"`
+
 	Activity []Activity `json:",omitempty"` // pods of version 0.4.0 or earlier report none
 
 	Census *Census

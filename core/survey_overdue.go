@@ -26,6 +26,9 @@ func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, e
 	if err == nil {
 		err = v.readBlockedGroups(ctx)
 	}
+	if err == nil {
+		err = v.readOldTasks(ctx)
+	}
 	if err != nil {
 		return nil, false, err
 	}
@@ -44,11 +47,12 @@ func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, e
 			tasks = append(tasks, step.LaneEntry{Label: lane.Label{Queue: e.Queue}, Key: e.Key, Ready: state.ReadyAt()})
 		}
 	}
-	return jobs, complete < v.now-surveyOverdue, v.addOverdueTasks(ctx, tasks)
+	v.OverdueTasks, err = v.summarizeTasks(ctx, tasks)
+	return jobs, complete < v.now-surveyOverdue, err
 }
 
-// addOverdueTasks sets OverdueTasks to a summary of the given tasks.
-func (v *surveyor) addOverdueTasks(ctx context.Context, tasks []step.LaneEntry) error {
+// summarizeTasks counts the given tasks by queue and handler, and reads the oldest task of each count.
+func (v *surveyor) summarizeTasks(ctx context.Context, tasks []step.LaneEntry) (visible []OverdueTasks, err error) {
 	slices.SortStableFunc(tasks, func(a, b step.LaneEntry) int { return cmp.Compare(a.Ready, b.Ready) })
 	type taskClass struct{ queue, family string }
 	var oldest []string
@@ -66,17 +70,17 @@ func (v *surveyor) addOverdueTasks(ctx context.Context, tasks []step.LaneEntry) 
 		found[k].Count++
 	}
 	if len(oldest) == 0 {
-		return nil
+		return nil, nil
 	}
 	recs, err := v.scheduler.store.Get(ctx, GetQuery{Keys: oldest[:min(len(oldest), MaxBatch)], Spec: true})
 	for i := range recs {
 		state, spec := step.DecodeRecord(&recs[i])
 		if spec != nil && (!state.Idle() || found[i].Count > 1) && v.access.allowsJob(RoleViewer, &spec.Job) {
 			found[i].Oldest = v.statusOf(recs[i].Version, spec, &state)
-			v.OverdueTasks = append(v.OverdueTasks, found[i])
+			visible = append(visible, found[i])
 		}
 	}
-	return err
+	return visible, err
 }
 
 // surveyLanePages is how many pages of the lanes a survey reads without a group, and with one.
@@ -108,6 +112,7 @@ func (v *surveyor) sampleLanes(ctx context.Context, first, end lane.Line) (entri
 			}
 			read++
 			v.noteOrdered(&entry)
+			v.noteOld(&entry)
 			last = entry.Position
 			id := entry.Lane()
 			meantToWait := blocked[id] || v.stopped.OnHold(entry.Queue, v.now) || v.stopped.Overrides.OfGroup(entry.Group, v.now).Hold

@@ -52,6 +52,7 @@ type surveyor struct {
 	stopped   records.Maintenance
 	queued    []string // queues that tasks have used
 	ordered   map[lane.ID]orderedLane
+	old       []step.LaneEntry
 }
 
 func (v *surveyor) run(ctx context.Context) (err error) {

@@ -127,6 +127,21 @@ func (c *Cluster) backlogProblem(b *Backlog) *Problem {
 	return p
 }
 
+// oldTasks reports the tasks that are about to lose their order. No hold or limit excuses that wait. The
+// problems have subjects of their own, so that they are notified beside the cause of the wait.
+func (c *Cluster) oldTasks() (found []Problem) {
+	for i := range c.Survey.OldTasks {
+		old := &c.Survey.OldTasks[i]
+		found = append(found, Problem{
+			Kind: TasksOld, Subject: "old " + TasksName(&old.Oldest), Severity: Severe,
+			Since: old.Since, Task: &old.Oldest, Count: old.Count, AtLeast: true,
+			Cause:  "tasks have been due for over 40 days, and after 48 days later tasks can pass them, even in an ordered group",
+			Remedy: "let these tasks finish or cancel them; see what they wait for with belfry why " + explain.ShellQuote(old.Oldest.ID),
+		})
+	}
+	return found
+}
+
 func (c *Cluster) queue(name string) *core.QueueStatus {
 	if i := slices.IndexFunc(c.Queues, func(q core.QueueStatus) bool { return q.Name == name }); i >= 0 {
 		return &c.Queues[i]

@@ -67,8 +67,8 @@ func (c *Cluster) problemsOfTask(j *core.JobStatus) []Problem {
 		if p.Kind == TasksFailing && p.Task.Group != j.Group && c.latestFailure(j) == nil { // the remedy is for another group
 			return true
 		}
-		if p.BlocksGroup() {
-			shared = c.waitsBehind(j, p.Task)
+		if p.BlocksGroup() || p.Kind == TasksOld {
+			shared = j.ID == p.Task.ID || c.waitsBehind(j, p.Task)
 		}
 		return !shared && p.Subject != j.ID
 	})

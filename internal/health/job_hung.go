@@ -13,8 +13,8 @@ import (
 const (
 	longRun       = time.Minute // shorter runs are never reported
 	longFactor    = 5           // multiple of the longest recent run that counts as unusually long
-	manyFireTimes = 10          // a run is severe once it has blocked this many fire times
-	veryLongRun   = time.Hour   // or any fire time, after this long
+	manyFireTimes = 10          // a run is severe once it has blocked this many fire times or runs
+	veryLongRun   = time.Hour   // or any of them, after this long
 )
 
 // hungRun returns the problem of a job whose runs do not end, or nil.
@@ -66,7 +66,7 @@ func (x *Judge) RunProblem(j *core.JobStatus, r *core.RunStatus) *Problem {
 		return nil
 	}
 	usual := longest(j)
-	missed, unit := missedDuring(j, took)
+	missed, effect := x.blockedBy(j, r)
 	blocks := missed >= manyFireTimes || missed > 0 && took >= veryLongRun
 	if took < longFactor*usual || usual == 0 && !blocks {
 		return nil
@@ -77,7 +77,7 @@ func (x *Judge) RunProblem(j *core.JobStatus, r *core.RunStatus) *Problem {
 		cause += fmt.Sprintf(" (recent runs took at most %v)", explain.Round(usual))
 	}
 	if blocks {
-		cause += ", while " + plural(missed, unit) + " passed"
+		cause += ", while " + effect
 	}
 	return &Problem{
 		Kind: JobHung, Severity: severeIf(blocks), Since: r.Claimed, Cause: cause,
@@ -100,6 +100,53 @@ func missedDuring(job *core.JobStatus, took time.Duration) (count int, unit stri
 		return job.Behind, "fire time"
 	}
 	return int(took / interval), "interval"
+}
+
+// blockedBy counts and describes the work that a run holds up. Work other than overdue fire times also
+// collects behind healthy runs, so it counts only if the job has a usual duration or the run is very long.
+func (x *Judge) blockedBy(j *core.JobStatus, r *core.RunStatus) (count int, effect string) {
+	took := x.Now.Sub(r.Claimed)
+	count, unit := missedDuring(j, took)
+	effect = plural(count, unit) + " passed"
+	if longest(j) == 0 && took < veryLongRun {
+		return count, effect
+	}
+
+	if skipped := x.skippedOnPod(j, r); skipped > count {
+		count, effect = skipped, "at least "+plural(skipped, "fire time")+" passed"
+	}
+	if queued := queuedBehind(j, r); queued > count {
+		count, effect = queued, plural(queued, "queued run")+" waited"
+	}
+	return count, effect
+}
+
+// skippedOnPod counts up to manyFireTimes fire times of an every-pod job since a run began. They never
+// become overdue, because the other pods go on without the run's pod.
+func (x *Judge) skippedOnPod(j *core.JobStatus, r *core.RunStatus) (count int) {
+	if j.EveryPod == "" || j.Overlap == core.OverlapAllow || j.Next.IsZero() {
+		return 0
+	}
+	schedule := j.Schedule.For(j.ID)
+	fire := schedule.Next(explain.Later(r.Claimed, r.Fire))
+	for count < manyFireTimes && !fire.IsZero() && fire.Before(x.Now) {
+		count++
+		fire = schedule.Next(fire)
+	}
+	return count
+}
+
+// queuedBehind counts the runs that cannot start until r has ended.
+func queuedBehind(j *core.JobStatus, r *core.RunStatus) (count int) {
+	for i := range j.Pending {
+		if j.Pending[i].State != core.RunQueued {
+			continue
+		}
+		if blocking := explain.BlockingRun(j, &j.Pending[i]); blocking != nil && blocking.Fire.Equal(r.Fire) {
+			count++
+		}
+	}
+	return count
 }
 
 // longest returns the longest duration among a job's recent runs that ended by themselves.

@@ -26,6 +26,7 @@ const (
 	TasksStalled    Kind = "tasks-stalled"
 	TasksLate       Kind = "tasks-late"
 	TasksGrowing    Kind = "tasks-growing"
+	TasksOld        Kind = "tasks-old"
 	TaskCrashes     Kind = "task-crashes"
 	TasksFailed     Kind = "tasks-failed"
 	JobSkipping     Kind = "job-skipping"
@@ -58,7 +59,7 @@ type Area uint8
 const (
 	AreaCluster Area = iota // the subject is a setting or a part, such as "archive"
 	AreaJobs                // the subject is a job's ID
-	AreaTasks               // the subject is a result of [TasksName], or a task's ID
+	AreaTasks               // the subject contains a result of [TasksName], or is a task's ID
 	AreaPods                // the subject is a pod's name
 )
 
@@ -93,6 +94,7 @@ var kinds = []kindInfo{
 	{TasksStalled, AreaTasks, "%s is stalled", "%s are stalled"},
 	{TasksLate, AreaTasks, "%s is waiting too long", "%s are waiting too long"},
 	{TasksGrowing, AreaTasks, "A backlog of %s keeps growing", ""},
+	{TasksOld, AreaTasks, "%s may start out of order", ""},
 	{TaskCrashes, AreaTasks, "A task crashes its pods", ""},
 	{TasksFailed, AreaTasks, "%s has failed", "%s have failed"},
 	{JobSkipping, AreaJobs, "%s cannot keep up with its schedule", "%s cannot keep up with their schedules"},

@@ -86,6 +86,39 @@ func TestHungRunAfterCompletion(t *testing.T) {
 	}
 }
 
+func TestHungRunWithoutOverdueFireTimes(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	quick := []core.Outcome{{Kind: core.Succeeded, Started: now.Add(-time.Second), Ended: now}}
+	manual := core.Job{Schedule: core.Manual()}
+	everyMinute := core.Every(time.Minute)
+	for name, c := range map[string]struct {
+		job     core.Job
+		running time.Duration
+		queued  int
+		recent  []core.Outcome
+		severe  bool
+	}{
+		"many queued":            {manual, 2 * time.Minute, 10, quick, true},
+		"many behind first run":  {manual, 2 * time.Minute, 10, nil, false},
+		"one queued":             {manual, 2 * time.Minute, 1, quick, false},
+		"one behind a long run":  {manual, time.Hour, 1, quick, true},
+		"none queued":            {manual, time.Hour, 0, quick, false},
+		"every pod":              {core.Job{EveryPod: "*", Schedule: everyMinute}, 11 * time.Minute, 0, quick, true},
+		"every pod, nightly":     {core.Job{EveryPod: "*", Schedule: core.Cron("0 0 * * *", "UTC")}, 3 * time.Hour, 0, quick, false},
+		"every pod, overlapping": {core.Job{EveryPod: "*", Schedule: everyMinute, Overlap: core.OverlapAllow}, time.Hour, 1, quick, false},
+	} {
+		job := core.JobStatus{Job: c.job, Next: c.job.Schedule.Next(now), Recent: c.recent}
+		job.Pending = []core.RunStatus{{Run: core.Run{Claimed: now.Add(-c.running)}, State: core.RunStarted}}
+		for range c.queued {
+			job.Pending = append(job.Pending, core.RunStatus{State: core.RunQueued})
+		}
+		if p := (&Judge{Now: now}).hungRun(&job); (p != nil && p.IsSevere()) != c.severe {
+			t.Errorf("%s: got %q, want severe to be %v", name, describe(p), c.severe)
+		}
+	}
+}
+
 func describe(p *Problem) string {
 	if p == nil {
 		return ""

@@ -43,7 +43,7 @@ func (c *Cluster) TaskProblems() []Problem {
 			found[i] = *p
 		}
 	}
-	found = append(found, c.blockedGroups()...)
+	found = slices.Concat(found, c.blockedGroups(), c.oldTasks())
 
 	crashing := c.crashingTasks()
 	found = append(c.withoutSymptoms(found), crashing...)
