@@ -17,6 +17,9 @@ type backlogScan struct {
 	At      time.Time `json:"t"`
 	Ready   string    `json:"r,omitempty"` // cursor of the ready tasks
 	Waiting string    `json:"w,omitempty"` // cursor of the tasks in groups
+
+	Outdated []string                     `json:"o,omitempty"` // the alert's receivers that lack its latest notice
+	Labels   map[string]map[string]string `json:"l,omitempty"` // of the task that was found for each receiver
 }
 
 // scanBacklog continues the scan that has waited longest, and notifies the receivers that it finds.
@@ -34,11 +37,14 @@ func (n *Notifier) scanBacklog(ctx context.Context, m *state, found []summary, x
 	if err != nil {
 		return fmt.Errorf("cannot check the tasks of %s: %w", s.Job, err)
 	}
+	tasks = slices.DeleteFunc(tasks, func(task core.JobStatus) bool {
+		due := health.DueTime(&task)
+		isOverdue := !due.IsZero() && x.Now.Sub(due) > core.OverdueAfter // an urgent task passes the backlog
+		return !isOverdue || task.Labels[LabelNotify] == off || health.TasksName(&task) != s.Job
+	})
 
 	for _, r := range n.uninformed(alert) {
-		i := slices.IndexFunc(tasks, func(task core.JobStatus) bool {
-			return task.Labels[LabelNotify] != off && r.matches(subjectOf(&task.Job), task.Labels) && health.TasksName(&task) == s.Job
-		})
+		i := slices.IndexFunc(tasks, func(task core.JobStatus) bool { return r.matches(subjectOf(&task.Job), task.Labels) })
 		if i < 0 {
 			continue
 		}
@@ -47,15 +53,20 @@ func (n *Notifier) scanBacklog(ctx context.Context, m *state, found []summary, x
 		notice.receivers = []string{r.Name}
 		notice.Problem = fmt.Sprintf("at least %d due, including %s: %s", s.Tasks, tasks[i].ID, explain.Brief(s.backlog.Cause))
 		n.enqueue(m, []Notice{notice})
+		if alert.Scan.Labels == nil {
+			alert.Scan.Labels = map[string]map[string]string{}
+		}
+		alert.Scan.Labels[r.Name] = notice.Labels
 	}
 	return nil
 }
 
-// uninformed returns the receivers that cover the queue of a reported summary but have not been notified.
+// uninformed returns the receivers that cover the queue of a reported summary but lack its latest notice.
 func (n *Notifier) uninformed(a *summaryAlert) (found []*Receiver) {
 	for i := range n.config.Receivers {
 		r := &n.config.Receivers[i]
-		if len(a.Kinds) > 0 && r.coversQueue(a.Queue) && !slices.Contains(a.Receivers, r.Name) {
+		informed := slices.Contains(a.Receivers, r.Name) && !slices.Contains(a.Scan.Outdated, r.Name)
+		if len(a.Kinds) > 0 && r.coversQueue(a.Queue) && !informed {
 			found = append(found, r)
 		}
 	}

@@ -94,6 +94,7 @@ func (m *state) subscribe(receiver string, notice *Notice) {
 		add(&c.Receivers)
 	} else if a := m.Summaries[notice.Job]; a != nil {
 		add(&a.Receivers)
+		a.Scan.Outdated = slices.DeleteFunc(a.Scan.Outdated, func(name string) bool { return name == receiver })
 	}
 }
 

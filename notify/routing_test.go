@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -175,7 +176,36 @@ func TestBacklogReachesTheReceiversOfItsLaterTasks(t *testing.T) {
 		}
 		unserved := []string{"mail~* (queue idle) unserved 1002"}
 		r.wantRouted(map[string][]string{"all": unserved, "billing": unserved, "shop": unserved, "muted": nil})
+
+		enqueue(core.Task{ID: "muted/fresh"}) // it lacks the label, but has not waited
+		for range 3 {
+			r.wantRouted(map[string][]string{"all": nil, "muted": nil})
+		}
+
+		for job, err := range r.s.Jobs(t.Context(), core.JobQuery{Prefix: "mail~"}) {
+			if err := errors.Join(err, r.s.Delete(t.Context(), job.ID)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		<-time.After(gracePeriod)
+		r.run("")
+		if got := r.got["shop"]; len(got) != 1 || got[0].Kind != Recovered || got[0].Labels["team"] != "shop" {
+			t.Errorf("got %+v, want a recovery with the labels of the receiver's task", got)
+		}
 	})
+}
+
+func TestBacklogOfANewKindIsScannedAgain(t *testing.T) {
+	t.Parallel()
+	n := &Notifier{config: Config{Receivers: []Receiver{{Name: "oldest"}, {Name: "later"}}}}
+	alert := &summaryAlert{Kinds: []string{Overdue}, Receivers: []string{"oldest", "later"}}
+	m := &state{Summaries: map[string]*summaryAlert{"mail~*": alert}}
+	s := &summary{Notice: Notice{Job: "mail~*", Kind: Unserved}}
+	alert.update(s, time.Now())
+	m.subscribe("oldest", &s.Notice)
+	if got := n.uninformed(alert); len(got) != 1 || got[0].Name != "later" {
+		t.Errorf("the scan looks for %v, want only the receiver that lacks the new notice", got)
+	}
 }
 
 func TestUnnamedReceiverAmongOthersWarns(t *testing.T) {

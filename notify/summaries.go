@@ -65,15 +65,26 @@ func (n *Notifier) reportSummaries(ctx context.Context, m *state, found []summar
 		case n.mayContinue(ctx, name, a, x):
 			m.Summaries[name] = a
 		case len(a.Receivers) > 0:
-			notice := Notice{Job: name, Kind: Recovered, Since: now, Detected: now, Labels: a.Labels, Link: a.Link, receivers: a.Receivers}
-			if strings.HasPrefix(name, "* (") {
-				notice.Problem = "any jobs that still have the problem are reported one by one"
-			}
-			notices = append(notices, notice)
+			notices = append(notices, a.recoveries(name, now)...)
 		}
 	}
 	n.enqueue(m, notices)
 	m.checkErr = errors.Join(m.checkErr, n.scanBacklog(ctx, m, found, x))
+}
+
+// recoveries returns a notice for each receiver, with the labels by which the alert reached it.
+func (a *summaryAlert) recoveries(name string, now time.Time) (notices []Notice) {
+	for _, receiver := range a.Receivers {
+		notice := Notice{Job: name, Kind: Recovered, Since: now, Detected: now, Labels: a.Labels, Link: a.Link, receivers: []string{receiver}}
+		if labels, found := a.Scan.Labels[receiver]; found {
+			notice.Labels = labels
+		}
+		if strings.HasPrefix(name, "* (") {
+			notice.Problem = "any jobs that still have the problem are reported one by one"
+		}
+		notices = append(notices, notice)
+	}
+	return notices
 }
 
 // update records the current form of a summary, and reports whether a notice is due.
@@ -89,6 +100,7 @@ func (a *summaryAlert) update(s *summary, now time.Time) bool {
 	if !known {
 		a.Kinds = append(a.Kinds, s.Kind)
 	}
+	a.Scan.Outdated = slices.Clone(a.Receivers)
 	a.Minor = minor
 	a.Tasks = s.Tasks
 	a.Labels = s.Labels

@@ -27,8 +27,8 @@ type Backlog struct {
 	missing Obstacle // set if the pods lack a feature that Oldest does not show
 }
 
-// dueTime returns when a task's next attempt is due, or the zero time if it is not waiting for one.
-func dueTime(task *core.JobStatus) time.Time {
+// DueTime returns when a task's next attempt is due, or the zero time if it is not waiting for one.
+func DueTime(task *core.JobStatus) time.Time {
 	switch {
 	case len(task.Pending) > 0 && explain.IsWaiting(&task.Pending[0]):
 		return task.Pending[0].At
@@ -56,7 +56,7 @@ func (c *Cluster) Backlogs() []Backlog {
 	byName := map[string]Backlog{}
 	for i := range c.Survey.OverdueTasks {
 		sample := &c.Survey.OverdueTasks[i]
-		since := cmp.Or(sample.Since, dueTime(&sample.Oldest)) // an older server omits Since
+		since := cmp.Or(sample.Since, DueTime(&sample.Oldest)) // an older server omits Since
 		byName[TasksName(&sample.Oldest)] = Backlog{Oldest: &sample.Oldest, Since: since, Count: sample.Count, AtLeast: true}
 	}
 

@@ -103,7 +103,7 @@ func ReadAround(ctx context.Context, s Source, job *core.JobStatus) (*Cluster, e
 
 	query := core.SurveyQuery{CensusOnly: true}
 	switch {
-	case job.IsTask() && (job.Ordered || !dueTime(job).IsZero()):
+	case job.IsTask() && (job.Ordered || !DueTime(job).IsZero()):
 		query = core.SurveyQuery{TasksOnly: true}
 	case required.hasCycle(), !job.IsTask() && severityNeedsLinks(job):
 		query = core.SurveyQuery{}
