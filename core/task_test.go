@@ -331,8 +331,7 @@ func TestJobOperationsCannotRepeatOrHideATask(t *testing.T) {
 		if err := s.Pause(ctx, fails, "", time.Time{}); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("the pause of a running task returned %v", err)
 		}
-		c.Must(s.Cancel(ctx, c.Job(works).Pending[0].Trigger, "allows a pause during the attempt"))
-		c.Must(s.Pause(ctx, works, "", time.Time{}))
+		c.Must(errors.Join(core.PauseLikeOldClient(ctx, s, fails), core.PauseLikeOldClient(ctx, s, works)))
 		time.Sleep(5 * time.Second)
 		for _, id := range []string{later, works} {
 			_, run := s.RunNow(ctx, id)
