@@ -87,7 +87,7 @@ FAIL_WITHOUT_TESTS := awk '{ print } /no tests to run|no test files/ { missing =
 # goroutines. The tests of ./cli and ./cli/belfry judge thousands of short processes, each of which
 # the detector would delay. All other packages, including new ones, run with the race detector.
 UNRACED := ./internal/repocheck ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli ./cli/belfry ./deploy/... \
-	./core/internal/cron ./internal/daysoff ./internal/explain ./internal/base/fastjson ./cli/internal/importer ./internal/base/termtext ./internal/base/textfile \
+	./core/internal/cron ./internal/daysoff ./internal/explain ./internal/base/fastjson ./cli/internal/importer ./internal/termtext ./internal/base/textfile \
 	./internal/base/timetext ./jobfile
 RACED = $$(go list ./... | grep -vxF "$$(go list $(UNRACED))")
 

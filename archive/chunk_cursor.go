@@ -3,7 +3,7 @@ package archive
 import (
 	"bytes"
 
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A motion describes how a chunk moves the cursor between lines. With it, a reader can number the

@@ -3,7 +3,7 @@ package archive
 import (
 	"bytes"
 
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // scanChunk renders c from the offset start, which must not be after its sync point.

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/operation"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // pathDownload is the only route whose response is neither JSON nor an event stream.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A groupList holds the concurrency groups that jobs use, sorted by name.

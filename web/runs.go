@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/why"
 )
 

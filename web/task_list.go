@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A taskList is a page of tasks. Only the last page has an empty cursor. Any page may be short.

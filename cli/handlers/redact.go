@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // redacted is the text that replaces a secret.

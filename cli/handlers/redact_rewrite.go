@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A rewriteMasker is a writer that masks a secret that appears only when cursor movement rewrites a

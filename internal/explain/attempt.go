@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // An Attempt describes how one attempt of a run ended. Unlike [core.Attempt], it can also describe

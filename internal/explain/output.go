@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // ErrNoRun is returned when a run does not exist or has been dropped from the job's history.

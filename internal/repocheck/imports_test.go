@@ -56,7 +56,7 @@ func rules() []rule {
 		membudget = "internal/base/membudget"
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
-		termtext  = "internal/base/termtext"
+		termtext  = "internal/termtext"
 		textfile  = "internal/base/textfile"
 		timetext  = "internal/base/timetext"
 		topic     = "internal/base/topic"

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // A liveOutput joins the overlapping tails of a running attempt's output, and returns the lines to

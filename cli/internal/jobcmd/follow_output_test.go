@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // TestLiveOutputIsShownOnce feeds in overlapping 4 KiB tails of a text, followed by the final

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 const (

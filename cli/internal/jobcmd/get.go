@@ -23,12 +23,12 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
-	"github.com/belfry-io/belfry/internal/base/termtext"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/daysoff"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/joblinks"
+	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/why"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/why"
 )

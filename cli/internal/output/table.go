@@ -9,8 +9,8 @@ import (
 	"github.com/mattn/go-runewidth"
 	"golang.org/x/term"
 
-	"github.com/belfry-io/belfry/internal/base/termtext"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 const (

@@ -3,7 +3,7 @@ package output
 import (
 	"os"
 
-	"github.com/belfry-io/belfry/internal/base/termtext"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 // IsTerminal reports whether stream is a character device other than the null device.

@@ -13,8 +13,8 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/termtext"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/termtext"
 )
 
 func waitCommand(env *cmdutil.Env) *cli.Command {
