@@ -9,7 +9,7 @@ var table = []Section{
 	{"Basics", []Field{
 		{
 			Name: "id", Of: Jobs | Tasks, Label: "Name", Example: `"all"`, Needs: Nothing, RunWith: NotCopied,
-			Help:        "A unique {ID}. A slash groups jobs, as in `backup/db`.",
+			Help:        "A unique {ID}, in which a slash groups jobs.",
 			Default:     required,
 			TaskHelp:    "An idempotency key, which is the {ID} of the task among the tasks of its handler.",
 			TaskDefault: "a generated ID",
