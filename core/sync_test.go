@@ -47,7 +47,7 @@ func deploy(c *clustertest.Cluster, ids string) (*clustertest.Pod, core.SyncResu
 	p.Handle("work", func(_ context.Context, run core.Run) error {
 		c.Mu.Lock()
 		defer c.Mu.Unlock()
-		c.Runs = append(c.Runs, clustertest.Execution{run, time.Now()})
+		c.Runs = append(c.Runs, clustertest.Execution{Run: run, At: time.Now()})
 		return nil
 	})
 	result := syncJobs(c, p.Scheduler, ids)

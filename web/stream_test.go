@@ -142,8 +142,8 @@ func TestShutdownEndsStreams(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer resp.Body.Close() //nolint:errcheck // the body is only read
-		go func() { _, _ = io.Copy(io.Discard, resp.Body) }()
+		defer resp.Body.Close()
+		go io.Copy(io.Discard, resp.Body)
 
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()

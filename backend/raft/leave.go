@@ -48,7 +48,8 @@ func logDeparture(log *slog.Logger, s *Settings, servers []hraft.Server) {
 	}
 	switch {
 	case s.Stay:
-		log.Info("this member remains a voter, so the quorum needs both other voters; if it will not return, run belfry raft remove " + s.Advertise)
+		log.Info("this member remains a voter, so the quorum needs both other voters; if it will not return, run belfry raft remove with its address",
+			slog.String("address", s.Advertise))
 	case !isLoopback(s.Advertise): // members on one machine do not fail independently
 		log.Warn("this member is leaving, so the cluster shrinks from three voters to one, whose failure would lose writes; " +
 			"if the member restarts at the same address, set leave=false (Settings.Stay in Go)")

@@ -247,7 +247,7 @@ func raftRestarts() []fault {
 	return []fault{
 		{
 			name: "leader drains", description: "The leader receives SIGTERM while it has active runs. It transfers leadership, leaves the cluster and is restarted.", duration: 6 * time.Second,
-			pods: raftPods(long...), raft: &raftNeeds{query: "leave=true"},
+			pods: raftPods(long...), raft: &raftNeeds{}, query: "leave=true",
 			inject: func(s *testEnv) {
 				leader := s.leader()
 				s.pods[leader].Interrupt()

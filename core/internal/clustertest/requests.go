@@ -43,7 +43,7 @@ func (c *Cluster) Job(id string) core.JobStatus {
 
 // Jobs returns n jobs that fire every second. If spread is true, their fire times are spread across
 // the second.
-func Jobs(n int, spread bool) []core.Job {
+func Jobs(n int, spread bool) []core.Job { //nolint:revive // test tables vary the flag
 	out := make([]core.Job, n)
 	for i := range out {
 		out[i] = core.Job{ID: fmt.Sprintf("job-%d", i), Handler: "work", Schedule: core.Every(time.Second)}
