@@ -72,9 +72,10 @@ export BELFRY_FIGURES="$$dir/figures"; \
 trap '[[ ! -s $$BELFRY_FIGURES ]] || sort -s -k 1,1 "$$BELFRY_FIGURES" | sed "s/^/figure: /"; rm -rf "$$dir"' EXIT
 endef
 
-# A test's name decides its tier, so no test is in both. See CONTRIBUTING.md.
+# A test's name decides its tier. See CONTRIBUTING.md.
 RELEASE_TESTS := ^TestRelease_
-CI_TIER := -skip '$(RELEASE_TESTS)'
+HEAVY_TESTS := ^TestHeavy_
+CI_TIER := -skip '$(RELEASE_TESTS)|$(HEAVY_TESTS)'
 RELEASE_TIER := -run '$(RELEASE_TESTS)'
 
 # gotestsum lists failed and skipped tests at the end. `make lint` runs vet.
@@ -83,25 +84,28 @@ RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -paral
 # go test succeeds if its pattern matches no test. This filter of its output fails instead.
 FAIL_WITHOUT_TESTS := awk '{ print } /no tests to run|no test files/ { missing = 1 } END { exit missing }'
 
-# The race detector would only slow down these packages of the root module. Most of them start no
-# goroutines. The tests of ./cli and ./cli/belfry judge thousands of short processes, each of which
-# the detector would delay. All other packages, including new ones, run with the race detector.
-UNRACED := ./internal/repocheck ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli ./cli/belfry ./deploy/... \
-	./core/internal/cron ./internal/daysoff ./internal/explain ./internal/base/fastjson ./cli/internal/importer ./internal/termtext ./internal/base/textfile \
-	./internal/base/timetext ./jobfile
-RACED = $$(go list ./... | grep -vxF "$$(go list $(UNRACED))")
+# These packages start no goroutines and need no server, so `make short` runs all their tests.
+SEQUENTIAL := ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli/internal/importer ./core/internal/cron \
+	./core/internal/step ./internal/base/fastjson ./internal/base/jobfield ./internal/base/textfile ./internal/base/timetext \
+	./internal/daysoff ./internal/repocheck ./internal/termtext ./jobfile
 
-# In the release tier, only the tests of the backends use the race detector. The others test large
+# The tests of these packages judge other processes, which the race detector would only delay.
+UNRACED := ./cli ./cli/belfry ./deploy/... ./internal/explain
+
+# All other packages of the root module, including new ones, run with the race detector.
+RACED = $$(go list ./... | grep -vxF "$$(go list $(SEQUENTIAL) $(UNRACED))")
+
+# Among the release tests, only those of the backends use the race detector. The others test large
 # sizes or judge processes that were built without it.
 RELEASE_RACED := ./backend/etcd ./backend/raft ./backend/redis
 
-# release-packages DIR lists the packages of the module in DIR that have tests in the release tier.
-release-packages = $$(cd $(1) && go list -f '{{ .Dir }}' ./... | while read -r dir; do \
-	! grep -qs '^func TestRelease_' "$$dir"/*_test.go || echo "./$${dir\#"$$PWD"/}"; done)
+# packages-with DIR,PREFIX lists the packages of the module in DIR that have tests with that prefix.
+packages-with = $$(cd $(1) && go list -f '{{ .Dir }}' ./... | while read -r dir; do \
+	! grep -qs '^func $(2)' "$$dir"/*_test.go || echo "./$${dir\#"$$PWD"/}"; done)
 
 .PHONY: short
 short: ## unit tests and step scripts; starts no server
-	@$(test-env); go test -short -vet=off $(CI_TIER) ./...
+	@$(test-env); go test -short -vet=off -skip '$(RELEASE_TESTS)' ./...
 
 .PHONY: test
 test: setup short ## short, then the store contract on real Redis, etcd and Raft, and a short four-pod run
@@ -109,12 +113,11 @@ test: setup short ## short, then the store contract on real Redis, etcd and Raft
 		$(FAIL_WITHOUT_TESTS)
 	go run ./cli/belfry demo --every 1s --for 5s --wait 2m --http ""
 
-# core comes first, because it takes longest. Its slowest test without goroutines, TestStepProperties,
-# runs only in `make short`.
+# The engine comes first, because it takes longest.
 .PHONY: test-race
 test-race: $(GOTESTSUM) ## CI tier: the concurrent packages with the race detector, also on real servers
 	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) -skip '$(RELEASE_TESTS)|^TestStepProperties$$' -race -p 3 -timeout 45m ./core $(RACED)
+	@$(test-env); $(RUN_TESTS) $(CI_TIER) -race -p 3 -timeout 45m ./core/internal/pod ./core $(RACED)
 
 .PHONY: test-system
 test-system: setup $(GOTESTSUM) ## CI tier: the other packages, such as the CLI, the browser tests and compatibility with the latest release
@@ -132,6 +135,12 @@ test-topologies: $(GOTESTSUM) ## release tier: other server versions and topolog
 	@./setup.sh --race
 	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -race -p 2 $(RELEASE_RACED)
 
+.PHONY: test-heavy
+test-heavy: $(GOTESTSUM) ## release tier: the heavy tests of `make short` again, with the race detector
+	@./setup.sh --race
+	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -race -p 2 -timeout 90m \
+		$$(go list $(call packages-with,.,TestHeavy_) | grep -xF "$(RACED)")
+
 # This test needs minutes of CPU time, so .ci/release runs it with the simulations.
 WEEK_TEST := ^TestRelease_HealthyWeek
 
@@ -141,14 +150,14 @@ test-week: ## release tier: a simulated week of normal operation raises no alert
 
 .PHONY: test-long
 test-long: setup $(GOTESTSUM) ## release tier: the other long and large tests of the root module
-	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(WEEK_TEST)' -p 2 $$(grep -vxF $(RELEASE_RACED:%=-e %) <<<"$(call release-packages,.)")
+	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(WEEK_TEST)' -p 2 $$(grep -vxF $(RELEASE_RACED:%=-e %) <<<"$(call packages-with,.,TestRelease_)")
 
 .PHONY: test-faults
 test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and older releases, on real processes
-	@$(test-env); packages=$(call release-packages,test); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 -timeout 60m $$packages
+	@$(test-env); packages=$(call packages-with,test,TestRelease_); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 -timeout 60m $$packages
 
 .PHONY: test-all
-test-all: test test-race test-system simulate test-topologies test-long test-broken test-faults test-peers test-manifests test-postgres ## every test of both tiers that needs no container
+test-all: test test-race test-system simulate test-topologies test-long test-heavy test-broken test-faults test-peers test-manifests test-postgres ## every test of both tiers that needs no container
 
 .PHONY: test-one
 test-one: ## the top-level test TEST of PACKAGE with the race detector, such as PACKAGE=./backend/redis TEST=TestContract

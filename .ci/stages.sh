@@ -2,6 +2,9 @@
 # The functions that .ci/run and .ci/release share. Both scripts stop at the first stage that fails,
 # after any parallel stages have ended. No stage is retried.
 
+# shellcheck disable=SC2034 # both scripts use it
+readonly etcd_modules=(test/etcdserver test/etcdserver/*/)
+
 current="start"
 ended() { (($1 == 0)) || printf '\nci: stage %s: exit %d\n' "$current" "$1" >&2; }
 trap 'ended $?' EXIT

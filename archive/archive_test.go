@@ -220,7 +220,7 @@ func TestUnfinishedLogIsUploadedAndIncomplete(t *testing.T) {
 	})
 }
 
-func TestHistoryIsCompactedAndExpires(t *testing.T) {
+func TestHeavy_HistoryIsCompactedAndExpires(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{MaxAge: 3 * time.Hour})
 		check(t, f.s.Put(t.Context(), core.Job{ID: "quiet", Schedule: core.Every(time.Minute)}))

@@ -20,7 +20,7 @@ func wantNote(t *testing.T, r Reader, q OutcomeQuery, want string) {
 	}
 }
 
-func TestKilledPodLeavesANote(t *testing.T) {
+func TestHeavy_KilledPodLeavesANote(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
 		finder := NewFinder(f.store, nil)

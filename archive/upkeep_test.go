@@ -104,7 +104,7 @@ func TestFormat1CountsItsFoldersAndExpires(t *testing.T) {
 	})
 }
 
-func TestOnePodExpiresAndListsOnlyWhenDue(t *testing.T) {
+func TestHeavy_OnePodExpiresAndListsOnlyWhenDue(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const folders = 5 // listings of one expiry
 		o := WriterOptions{MaxAge: time.Hour}

@@ -71,7 +71,7 @@ func TestJobsPutAtStartup(t *testing.T) {
 	})
 }
 
-func TestOutcomesIncludeRunWith(t *testing.T) {
+func TestHeavy_OutcomesIncludeRunWith(t *testing.T) {
 	t.Parallel()
 	belfrytest.Run(t, work, func(t *testing.T, c *belfrytest.Cluster) {
 		const runs = 5000

@@ -31,7 +31,7 @@ func TestRelease_HealthyWeekRaisesNoAlert(t *testing.T) {
 	})
 }
 
-func TestHealthyNightRaisesNoAlert(t *testing.T) {
+func TestHeavy_HealthyNightRaisesNoAlert(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
 		runs := startHealthySite(x)

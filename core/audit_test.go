@@ -22,7 +22,7 @@ func (f *teamFleet) audit(q core.AuditQuery) (all []core.AuditEntry) {
 	return all
 }
 
-func TestAuditAndRollback(t *testing.T) {
+func TestHeavy_AuditAndRollback(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startTeamFleet(t, nil)
 		as := func(name string) context.Context {
@@ -61,8 +61,8 @@ func TestAuditAndRollback(t *testing.T) {
 	})
 }
 
-// TestAuditKeepsEntriesUntilTheyAreArchived makes ten times as many edits as the store keeps.
-func TestAuditKeepsEntriesUntilTheyAreArchived(t *testing.T) {
+// TestHeavy_AuditKeepsEntriesUntilTheyAreArchived makes ten times as many edits as the store keeps.
+func TestHeavy_AuditKeepsEntriesUntilTheyAreArchived(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		kept, up := map[string]bool{}, time.Now().Add(30*time.Minute)

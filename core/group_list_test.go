@@ -162,7 +162,7 @@ func lastGroup(prefix string) string {
 	}
 }
 
-func TestGroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
+func TestHeavy_GroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
 	t.Parallel()
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		large, tiny := lastGroup("large"), lastGroup("tiny")

@@ -31,7 +31,7 @@ func wantReports(c *clustertest.Cluster, n int) {
 	}
 }
 
-func TestJoinPairsConsecutiveBackfills(t *testing.T) {
+func TestHeavy_JoinPairsConsecutiveBackfills(t *testing.T) {
 	for _, nights := range []int{90, 900} {
 		t.Run(fmt.Sprint(nights), func(t *testing.T) {
 			clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {

@@ -87,9 +87,9 @@ func TestFinishedOneOffsExpire(t *testing.T) {
 	})
 }
 
-// TestManyJobsAreDeletedAtOnce checks that thousands of jobs are deleted in a few store calls.
+// TestHeavy_ManyJobsAreDeletedAtOnce checks that thousands of jobs are deleted in a few store calls.
 // Their storage is freed immediately if they have no recent activity, and otherwise within minutes.
-func TestManyJobsAreDeletedAtOnce(t *testing.T) {
+func TestHeavy_ManyJobsAreDeletedAtOnce(t *testing.T) {
 	const many = 3000
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)

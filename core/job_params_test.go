@@ -26,9 +26,9 @@ func runFor(c *clustertest.Cluster, id, who string) {
 	c.Must(err)
 }
 
-// TestParamsReachEveryAttempt compares the handlers' input with the accepted requests, while all
+// TestHeavy_ParamsReachEveryAttempt compares the handlers' input with the accepted requests, while all
 // workers are busy, defaults change, attempts fail and pods are replaced.
-func TestParamsReachEveryAttempt(t *testing.T) {
+func TestHeavy_ParamsReachEveryAttempt(t *testing.T) {
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) { checkParamsModel(t, rand.New(rand.NewPCG(seed, 0))) })
@@ -122,7 +122,7 @@ func checkValues(c *clustertest.Cluster, id string, want map[core.Trigger]core.P
 	}
 }
 
-func TestLargestValuesReachEveryPod(t *testing.T) {
+func TestHeavy_LargestValuesReachEveryPod(t *testing.T) {
 	const pods = 20
 	clustertest.WithPods(t, pods, func(context.Context, core.Run) error { time.Sleep(time.Second); return nil }, func(t *testing.T, c *clustertest.Cluster) {
 		job := clustertest.Manual("purge")

@@ -88,8 +88,8 @@ func teamJob(id string, schedule core.Schedule, does string) core.Job {
 	return core.Job{ID: id, Handler: "work", Schedule: schedule, Labels: map[string]string{"does": does}}
 }
 
-// TestHoldStopsEveryKindOfStart also checks that each waiting run starts exactly once after the hold.
-func TestHoldStopsEveryKindOfStart(t *testing.T) {
+// TestHeavy_HoldStopsEveryKindOfStart also checks that each waiting run starts exactly once after the hold.
+func TestHeavy_HoldStopsEveryKindOfStart(t *testing.T) {
 	// The queue's hold is shorter, because the other queue keeps running and makes virtual time expensive.
 	lengths := map[string]time.Duration{"fleet": 3 * time.Hour, "queue": 20 * time.Minute, "timed": 3 * time.Hour}
 	for _, h := range []core.Hold{{Reason: "fleet"}, {Reason: "queue", Queue: core.DefaultQueue}, {Reason: "timed"}} {
@@ -161,8 +161,8 @@ func TestCordonMovesThePodsShare(t *testing.T) {
 	})
 }
 
-// TestCordonStopsEveryPodRuns covers the runs that one pod assigns to another.
-func TestCordonStopsEveryPodRuns(t *testing.T) {
+// TestHeavy_CordonStopsEveryPodRuns covers the runs that one pod assigns to another.
+func TestHeavy_CordonStopsEveryPodRuns(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f, ctx := startTeamFleet(t, nil), t.Context()
 		job := teamJob("x", core.Manual(), "fail once")

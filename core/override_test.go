@@ -69,7 +69,7 @@ func TestGroupHoldStopsRetriesAndJobs(t *testing.T) {
 	})
 }
 
-func TestOwnRateAppliesAgainAfterOverride(t *testing.T) {
+func TestHeavy_OwnRateAppliesAgainAfterOverride(t *testing.T) {
 	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
 		c.EnqueueBacklog(100, 0, core.Task{Group: "daily", GroupRate: core.Rate{Starts: 5, Per: 24 * time.Hour}})
 		c.EnqueueBacklog(1200, 0, core.Task{Group: "fast", GroupRate: core.Rate{Starts: 50, Per: time.Second}})

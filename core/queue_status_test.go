@@ -89,7 +89,7 @@ func fillStates(c *clustertest.Cluster, n int) map[core.TaskState]int {
 }
 
 // Short lines are read whole, and long ones are counted.
-func TestQueuesCountAndListEachState(t *testing.T) {
+func TestHeavy_QueuesCountAndListEachState(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{3, 300} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
@@ -162,7 +162,7 @@ func countWith(c *clustertest.Cluster, store core.Store) map[string]core.QueueSt
 	return queuesOf(c, s)
 }
 
-func TestQueuesCostDoesNotGrowWithTheBacklog(t *testing.T) {
+func TestHeavy_QueuesCostDoesNotGrowWithTheBacklog(t *testing.T) {
 	t.Parallel()
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		var entries [2]int
@@ -188,7 +188,7 @@ func TestQueuesCostDoesNotGrowWithTheBacklog(t *testing.T) {
 	})
 }
 
-func TestQueuesReportRatesAndTheEndOfABacklog(t *testing.T) {
+func TestHeavy_QueuesReportRatesAndTheEndOfABacklog(t *testing.T) {
 	t.Parallel()
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.EnqueueSlow(600, time.Second, core.Task{})

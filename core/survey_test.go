@@ -34,7 +34,7 @@ func surveyHas(v *core.Survey, id string) bool {
 	return slices.ContainsFunc(v.Jobs, func(j core.JobStatus) bool { return j.ID == id })
 }
 
-func TestSurveyAtAndAboveItsLimit(t *testing.T) {
+func TestHeavy_SurveyAtAndAboveItsLimit(t *testing.T) {
 	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
 		c.PutUsers(0, core.MaxSurvey)
 		if v := c.Survey(); v.Census != nil || len(v.Jobs) != core.MaxSurvey || len(v.Pods) != 2 {
@@ -76,7 +76,7 @@ func TestSurveyOfTheCensusOnly(t *testing.T) {
 	})
 }
 
-func TestSurveyOfALargeStore(t *testing.T) {
+func TestHeavy_SurveyOfALargeStore(t *testing.T) {
 	var broken atomic.Bool
 	clustertest.WithPods(t, 2, func(ctx context.Context, run core.Run) error {
 		switch {
@@ -112,7 +112,7 @@ func TestSurveyOfALargeStore(t *testing.T) {
 	})
 }
 
-func TestSurveyCountsMoreFailuresThanItLists(t *testing.T) {
+func TestHeavy_SurveyCountsMoreFailuresThanItLists(t *testing.T) {
 	var broken atomic.Bool
 	clustertest.WithPods(t, 1, func(ctx context.Context, run core.Run) error {
 		if run.Job == clustertest.UserID(11_000) {
@@ -171,7 +171,7 @@ func TestSurveyReportsOverdueTasks(t *testing.T) {
 }
 
 // One stripe of the due index shows that a store is large, so the first survey does not scan it.
-func TestFirstSurveyOfALargeStoreReadsFewJobs(t *testing.T) {
+func TestHeavy_FirstSurveyOfALargeStoreReadsFewJobs(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 		c.PutUsers(0, 40_000)
 		if v := c.Survey(); v.Census == nil || !v.Census.Counted.IsZero() || v.Census.Jobs > 1000 {

@@ -273,9 +273,9 @@ func TestSyncLostReplies(t *testing.T) {
 	})
 }
 
-// TestSyncRecordLost checks that running pods restore the order of their declarations if the store
+// TestHeavy_SyncRecordLost checks that running pods restore the order of their declarations if the store
 // loses the set's record. The delays vary which pod notices the loss first.
-func TestSyncRecordLost(t *testing.T) {
+func TestHeavy_SyncRecordLost(t *testing.T) {
 	for delay := time.Duration(0); delay < 30*time.Second; delay += 2 * time.Second {
 		clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 			deploy(c, "old")
@@ -360,7 +360,7 @@ func TestSyncCost(t *testing.T) {
 	})
 }
 
-func TestSyncLimits(t *testing.T) {
+func TestHeavy_SyncLimits(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		s := newSyncer(c, c.Store.Connect())

@@ -89,7 +89,7 @@ func TestBulkRetryDeliversAnOrderedBacklogAtOnce(t *testing.T) {
 }
 
 // Between the calls, some tasks fail again, and others move from their job queue to their lane.
-func TestBulkRetryStartsEachWaitingRetryOnce(t *testing.T) {
+func TestHeavy_BulkRetryStartsEachWaitingRetryOnce(t *testing.T) {
 	t.Parallel()
 	clustertest.WithPods(t, 1, actsAsLabelled, func(t *testing.T, c *clustertest.Cluster) {
 		const n = 1200

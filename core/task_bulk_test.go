@@ -171,7 +171,7 @@ func TestTeamPaysOnlyForItsOwnTasksAndLearnsNoOtherID(t *testing.T) {
 }
 
 // Each read takes time, so the pod can start a task between two writes of the change.
-func TestBulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
+func TestHeavy_BulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
 	t.Parallel()
 	const groups, perGroup = 3, 1500
 	for name, firstActs := range map[string]string{"blocked": "fails", "moving": "succeeds"} {

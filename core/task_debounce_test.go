@@ -141,7 +141,7 @@ func (s delayedStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, 
 }
 
 // The clients are faster than the pod, so they would win every compare-and-set.
-func TestConstantRequestsDoNotStarveADebouncedTask(t *testing.T) {
+func TestHeavy_ConstantRequestsDoNotStarveADebouncedTask(t *testing.T) {
 	t.Parallel()
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.StartWith(delayedStore{c.Store.Connect()}, core.Options{}, nil)
@@ -309,7 +309,7 @@ func (s roundTripStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record
 	return s.Store.Due(ctx, q)
 }
 
-func TestConstantRequestsDoNotBlockAGroupAtAnyLatency(t *testing.T) {
+func TestHeavy_ConstantRequestsDoNotBlockAGroupAtAnyLatency(t *testing.T) {
 	t.Parallel()
 	for _, roundTrip := range []time.Duration{5 * time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond} {
 		t.Run(roundTrip.String(), func(t *testing.T) {

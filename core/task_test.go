@@ -295,7 +295,7 @@ func TestRetentionOfOneOffJobs(t *testing.T) {
 	})
 }
 
-func TestUnservedTasksDoNotDelayRecovery(t *testing.T) {
+func TestHeavy_UnservedTasksDoNotDelayRecovery(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()

@@ -114,7 +114,7 @@ func TestJobBehindAVeryLongTaskIsFailingAndOverdue(t *testing.T) {
 	})
 }
 
-func TestBacklogIsReportedOnlyWhileItGrows(t *testing.T) {
+func TestHeavy_BacklogIsReportedOnlyWhileItGrows(t *testing.T) {
 	t.Parallel()
 	withBusyPod(t, 10*time.Second, func(p *busyPod) {
 		p.enqueue(3, nil)

@@ -91,9 +91,9 @@ func TestHoldOnlyPostponesTheSuccessDeadline(t *testing.T) {
 	})
 }
 
-// TestTimeUnderAllHoldsIsSubtracted stops a job for 4 minutes in total, so that its limit of 3
+// TestHeavy_TimeUnderAllHoldsIsSubtracted stops a job for 4 minutes in total, so that its limit of 3
 // minutes is reached after 7. No check runs during a strict hold.
-func TestTimeUnderAllHoldsIsSubtracted(t *testing.T) {
+func TestHeavy_TimeUnderAllHoldsIsSubtracted(t *testing.T) {
 	t.Parallel()
 	fleet := core.Hold{Reason: "upgrade"}
 	queue := core.Hold{Reason: "upgrade", Queue: core.DefaultQueue}

@@ -80,7 +80,7 @@ func TestHungDeliveryIsRetried(t *testing.T) {
 	})
 }
 
-func TestBrokenReceiverDelaysNoCheck(t *testing.T) {
+func TestHeavy_BrokenReceiverDelaysNoCheck(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]struct {
 		delay time.Duration
@@ -166,7 +166,7 @@ func TestReplacedNotifierStopsSending(t *testing.T) {
 	})
 }
 
-func TestFullQueueStopsNoCheck(t *testing.T) {
+func TestHeavy_FullQueueStopsNoCheck(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://healthy"}, Receiver{URL: "http://dead"})
@@ -208,7 +208,7 @@ func openProblems(notices []Notice) map[[2]string]int {
 	return open
 }
 
-func TestCondensedQueueHasTheSameOpenProblems(t *testing.T) {
+func TestHeavy_CondensedQueueHasTheSameOpenProblems(t *testing.T) {
 	t.Parallel()
 	const limit = 2000
 	for seed := range uint64(10) {

@@ -40,8 +40,8 @@ func TestJoinUnderConstructionIsReportedOnce(t *testing.T) {
 	})
 }
 
-// TestRepeatedlyMissedWindowDoesNotFlap uses an upstream job whose every success opens a new window.
-func TestRepeatedlyMissedWindowDoesNotFlap(t *testing.T) {
+// TestHeavy_RepeatedlyMissedWindowDoesNotFlap uses an upstream job whose every success opens a new window.
+func TestHeavy_RepeatedlyMissedWindowDoesNotFlap(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := joinRig(t, time.Minute)

@@ -168,7 +168,7 @@ func TestRelease_CheckReadsDoNotGrow(t *testing.T) {
 	})
 }
 
-func TestFailedTasksAreReadInPasses(t *testing.T) {
+func TestHeavy_FailedTasksAreReadInPasses(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		const n = failedTaskPages*core.MaxBatch + 1

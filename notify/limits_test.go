@@ -147,7 +147,7 @@ func TestRelease_ThousandsOfJobsFailAtOnce(t *testing.T) {
 	})
 }
 
-func TestNoticesExceedRecordAndPayload(t *testing.T) {
+func TestHeavy_NoticesExceedRecordAndPayload(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://hook"}, Receiver{Handler: "page"})

@@ -124,7 +124,7 @@ func (f *fullTarget) interruptMoveBack(killAt int64, room bool) (killed bool) {
 	return killed
 }
 
-func TestInterruptedMoveBackFromAFullTarget(t *testing.T) {
+func TestHeavy_InterruptedMoveBackFromAFullTarget(t *testing.T) {
 	for name, room := range map[string]bool{"still full": false, "room in between": true} {
 		t.Run(name, func(t *testing.T) {
 			eachWrite(t, func(t *testing.T, n int64) bool {

@@ -200,9 +200,9 @@ func (r *trial) checkWork(work waitingWork, cell string) error {
 	return nil
 }
 
-// TestMatrix gives one site all kinds of records and of waiting work, carries out an operation, and
+// TestHeavy_Matrix gives one site all kinds of records and of waiting work, carries out an operation, and
 // checks each cell in the operation's column.
-func TestMatrix(t *testing.T) {
+func TestHeavy_Matrix(t *testing.T) {
 	t.Parallel()
 	matrix := readMatrix(t)
 	for _, op := range operations() {

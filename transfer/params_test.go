@@ -9,8 +9,8 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// TestParametersMove checks a job's declarations, the values in its history and those of a waiting retry.
-func TestParametersMove(t *testing.T) {
+// TestHeavy_ParametersMove checks a job's declarations, the values in its history and those of a waiting retry.
+func TestHeavy_ParametersMove(t *testing.T) {
 	t.Parallel()
 	for _, op := range operations() {
 		t.Run(op.column+" "+op.name, func(t *testing.T) {

@@ -54,7 +54,7 @@ func (p pair) migrate(to int, killAt, stallAt int64, stall func()) {
 
 // One migrator stalls at a write. Meanwhile, another migrator makes some progress and is killed. A third
 // migrator must be able to finish, and the jobs of both stores must survive.
-func TestStalledMigratorLosesNothing(t *testing.T) {
+func TestHeavy_StalledMigratorLosesNothing(t *testing.T) {
 	const stalls, kills = 6, 9
 	for _, earlier := range []int64{1, 2, 3} { // a migrator that was killed before, during or after its start
 		for directions := range 4 {

@@ -58,9 +58,9 @@ func runsAfter(runs []core.Run, t time.Time) []core.Run {
 	return slices.DeleteFunc(runs, func(r core.Run) bool { return !r.Fire.After(t) })
 }
 
-// TestTimingContinues checks that a union, an "after completion" job and a join keep their rhythm
+// TestHeavy_TimingContinues checks that a union, an "after completion" job and a join keep their rhythm
 // after each operation, even if a fire time has passed or a run was active in the meantime.
-func TestTimingContinues(t *testing.T) {
+func TestHeavy_TimingContinues(t *testing.T) {
 	t.Parallel()
 	for _, op := range operations() {
 		t.Run(op.column+" "+op.name, func(t *testing.T) {

@@ -43,8 +43,8 @@ func (s *failingReads) Log(ctx context.Context, q core.LogQuery) ([]core.Entry, 
 	return readUnlessExhausted(ctx, s, s.Store.Log, q)
 }
 
-// TestStoreErrorsNameNoOtherTeam lets the store fail at each read of each GET route.
-func TestStoreErrorsNameNoOtherTeam(t *testing.T) {
+// TestHeavy_StoreErrorsNameNoOtherTeam lets the store fail at each read of each GET route.
+func TestHeavy_StoreErrorsNameNoOtherTeam(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newTeams(t)

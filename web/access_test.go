@@ -98,9 +98,9 @@ func example(r *route, team, handler string) (path, body string) {
 	return "/api/v1" + path, body
 }
 
-// TestEveryRouteWithEveryRole tries each route with each role, with and without a scope, inside and
+// TestHeavy_EveryRouteWithEveryRole tries each route with each role, with and without a scope, inside and
 // outside that scope.
-func TestEveryRouteWithEveryRole(t *testing.T) {
+func TestHeavy_EveryRouteWithEveryRole(t *testing.T) {
 	t.Parallel()
 	for _, r := range routeTable() {
 		need := r.operation.Role()

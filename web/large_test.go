@@ -313,7 +313,7 @@ func TestRelease_MoreFailuresThanASurveyHolds(t *testing.T) {
 	})
 }
 
-func TestStateFilterIsCompleteBeforeTheFirstCount(t *testing.T) {
+func TestHeavy_StateFilterIsCompleteBeforeTheFirstCount(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
@@ -333,7 +333,7 @@ func TestStateFilterIsCompleteBeforeTheFirstCount(t *testing.T) {
 }
 
 // A new failure is on the first page, even before the first census has reached the job.
-func TestFailureBeforeFirstCensus(t *testing.T) {
+func TestHeavy_FailureBeforeFirstCensus(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})

@@ -27,7 +27,7 @@ func TestPausedJobHasNotRecovered(t *testing.T) {
 	})
 }
 
-func TestRecoveredCountIsALowerBoundOnceTheIncidentLogIsCut(t *testing.T) {
+func TestHeavy_RecoveredCountIsALowerBoundOnceTheIncidentLogIsCut(t *testing.T) {
 	t.Parallel()
 	for others, want := range map[int]recovered{incidentLogSize - 2: {Count: 2}, incidentLogSize - 1: {Count: 1, AtLeast: true}} {
 		bubble.Test(t, func(t *testing.T) {

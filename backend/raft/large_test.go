@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-func TestLargeBatch(t *testing.T) {
+func TestRelease_LargeBatch(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := startCluster(t, 1).client()
 		r, _ := s.impl.(*remoteClient)

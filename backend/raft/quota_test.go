@@ -184,7 +184,7 @@ func TestOverfullStoreDrains(t *testing.T) {
 	})
 }
 
-func TestResultsOfABacklogFitInMemory(t *testing.T) {
+func TestRelease_ResultsOfABacklogFitInMemory(t *testing.T) {
 	drainLoudBacklog(t, nil, 1)
 }
 

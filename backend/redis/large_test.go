@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-func TestLargeBatch(t *testing.T) {
+func TestRelease_LargeBatch(t *testing.T) {
 	t.Parallel()
 	settings := parse(t, proctest.StartRedis(t).URL(""))
 	var expire atomic.Bool

@@ -24,7 +24,7 @@ func TestMemoryOfWaitingTasks(t *testing.T) {
 	expectTaskBytes(t, 600, func(s *core.Scheduler) { storetest.EnqueueSmall(t, s, sizedTasks, time.Now().Add(time.Hour)) })
 }
 
-func TestMemoryOfFinishedTasks(t *testing.T) {
+func TestRelease_MemoryOfFinishedTasks(t *testing.T) {
 	t.Parallel()
 	expectTaskBytes(t, 650, func(s *core.Scheduler) {
 		storetest.EnqueueSmall(t, s, sizedTasks, time.Time{})

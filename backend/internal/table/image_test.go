@@ -36,10 +36,10 @@ func largeTable(t testing.TB, seed uint64) (*table.Table, *driver) {
 	return tab, d
 }
 
-// TestImageAgainstCopy writes images while random batches update, delete and create records between
+// TestHeavy_ImageAgainstCopy writes images while random batches update, delete and create records between
 // the pieces. It starts a second image while the first is half written, and releases a third before
 // it is complete.
-func TestImageAgainstCopy(t *testing.T) {
+func TestHeavy_ImageAgainstCopy(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
 		tab, d := largeTable(t, seed)

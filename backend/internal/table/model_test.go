@@ -147,7 +147,7 @@ func differ(what string, got, want []core.Record, err error) error {
 	return fmt.Errorf("%s: got %+v\nwant %+v", what, got, want)
 }
 
-func TestTableAgainstModel(t *testing.T) {
+func TestHeavy_TableAgainstModel(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
 		d, tab := newDriver(seed), table.New()

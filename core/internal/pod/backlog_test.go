@@ -126,7 +126,7 @@ func TestBacklogThatStaysIsReadSlowly(t *testing.T) {
 
 // A burst is larger than a pod may hold, on time and after an outage. A job on another queue must
 // not wait for it, although the store takes time for each call.
-func TestLargeBurstDoesNotDelayAnotherQueue(t *testing.T) {
+func TestHeavy_LargeBurstDoesNotDelayAnotherQueue(t *testing.T) {
 	for name, after := range map[string]time.Duration{"on time": -3 * time.Second, "outage": 30 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -153,7 +153,7 @@ func TestLargeBurstDoesNotDelayAnotherQueue(t *testing.T) {
 	}
 }
 
-func TestJobStartsSoonIfMostPodsLackItsHandler(t *testing.T) {
+func TestHeavy_JobStartsSoonIfMostPodsLackItsHandler(t *testing.T) {
 	t.Run("few handlers", func(t *testing.T) { testJobWithRareHandler(t, 1) })
 	t.Run("more handlers than fit in a heartbeat", func(t *testing.T) { testJobWithRareHandler(t, 500) })
 }

@@ -31,7 +31,7 @@ const (
 	censusWait  = 10 * time.Second
 )
 
-func TestCensusRecountsJobsStoredAtTheEndOfAPass(t *testing.T) {
+func TestHeavy_CensusRecountsJobsStoredAtTheEndOfAPass(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 		const jobs = censusAdded + 2*core.MaxSurvey
 		c.PutUsers(censusAdded, jobs)

@@ -55,7 +55,7 @@ func (s *dyingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, er
 	return a, err
 }
 
-func TestManyUpstreamJobsTriggerOneRunEach(t *testing.T) {
+func TestHeavy_ManyUpstreamJobsTriggerOneRunEach(t *testing.T) {
 	for _, n := range []int{60, 600} {
 		clustertest.WithPods(t, 0, nil, func(_ *testing.T, c *clustertest.Cluster) {
 			c.Start(core.Options{Name: "sink", Queues: []string{"sink"}}, nil)
@@ -107,7 +107,7 @@ func TestLongChainRunsToItsEnd(t *testing.T) {
 	}
 }
 
-func TestFullCycleDoesNotDeadlock(t *testing.T) {
+func TestHeavy_FullCycleDoesNotDeadlock(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		for _, job := range []core.Job{clustertest.Manual("a", "b"), clustertest.Manual("b", "a")} {
 			job.Overlap = core.OverlapAllow

@@ -106,7 +106,7 @@ func checkInTime(c *clustertest.Cluster, from time.Time, span time.Duration, n i
 }
 
 // A large burst needs several commits, so its lead time must be longer than a single commit.
-func TestBurstOfSeveralBatchesIsClaimedInTime(t *testing.T) {
+func TestHeavy_BurstOfSeveralBatchesIsClaimedInTime(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		store := &slowStore{Store: c.Store.Connect(), takes: 5 * time.Millisecond, each: 40 * time.Microsecond, disk: make(chan struct{}, 1)}
@@ -124,7 +124,7 @@ func TestBurstOfSeveralBatchesIsClaimedInTime(t *testing.T) {
 
 // The claims of a burst are sent without pauses, so the safety margin is still intact when the last
 // one commits.
-func TestBurstClaimsAreNotDelayed(t *testing.T) {
+func TestHeavy_BurstClaimsAreNotDelayed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const n, each = 3000, 20 * time.Microsecond
 		c := clustertest.New(t)

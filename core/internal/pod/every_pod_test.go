@@ -110,7 +110,7 @@ func TestEveryPodRunsAreIndependent(t *testing.T) {
 	})
 }
 
-func TestEveryPodQueuesRequestedRuns(t *testing.T) {
+func TestHeavy_EveryPodQueuesRequestedRuns(t *testing.T) {
 	work := func(_ context.Context, r core.Run) error {
 		if r.Job == "each" && r.Pod != "pod-1" {
 			<-time.After(time.Second)

@@ -40,7 +40,7 @@ func (l leaseStore) Sessions(ctx context.Context) ([]core.Session, error) {
 // After an outage in which all leases expired, each pod transfers its claims to its new session
 // before another pod declares the old session dead. The pods reconnect one after another, and one
 // pod's runs end meanwhile.
-func TestOutageThatExpiresLeasesRepeatsNothing(t *testing.T) {
+func TestHeavy_OutageThatExpiresLeasesRepeatsNothing(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()

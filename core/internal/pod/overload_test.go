@@ -13,9 +13,9 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// TestOverloadStarvesNoJob keeps every worker busy with jobs that are always due. Each other kind of
+// TestHeavy_OverloadStarvesNoJob keeps every worker busy with jobs that are always due. Each other kind of
 // job must still get workers.
-func TestOverloadStarvesNoJob(t *testing.T) {
+func TestHeavy_OverloadStarvesNoJob(t *testing.T) {
 	loads := map[string]core.Job{
 		"ahead":           {},
 		"at":              {Claim: core.ClaimAt},

@@ -54,7 +54,7 @@ func TestFourPodsShareTheWork(t *testing.T) {
 	}
 }
 
-func TestKilledPodDelaysTheOthersLittle(t *testing.T) {
+func TestHeavy_KilledPodDelaysTheOthersLittle(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		var running []*clustertest.Pod

@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
-func TestQueueRateIsReachedAndNeverExceeded(t *testing.T) {
+func TestHeavy_QueueRateIsReachedAndNeverExceeded(t *testing.T) {
 	for _, test := range []struct {
 		pods, starts int
 		per          time.Duration

@@ -232,7 +232,7 @@ func backup(t *testing.T, from *memory.Store) *memory.Store {
 // The store is restored while its pods keep running. It then has entries older than the pods' last
 // scan, lower record versions, and different definitions under known revisions. After the adoption
 // the pods must pick up all of these promptly, even with high store latency.
-func TestPodsContinueAfterStoreRestore(t *testing.T) {
+func TestHeavy_PodsContinueAfterStoreRestore(t *testing.T) {
 	for _, way := range []time.Duration{time.Millisecond, 20 * time.Millisecond} {
 		t.Run(way.String(), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {

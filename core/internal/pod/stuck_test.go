@@ -69,7 +69,7 @@ func TestHungTaskHoldsFewWorkers(t *testing.T) {
 	}
 }
 
-func TestHungGroupHoldsFewWorkers(t *testing.T) {
+func TestHeavy_HungGroupHoldsFewWorkers(t *testing.T) {
 	for _, test := range []struct{ pods, workers, limit, atMost int }{
 		{1, 8, 1, 2},
 		{1, 5, 3, 3},
@@ -125,7 +125,7 @@ func startBesideHungPod(c *clustertest.Cluster, pods, workers int) {
 	}
 }
 
-func TestHungPodDoesNotStopTheTasksOfAGroup(t *testing.T) {
+func TestHeavy_HungPodDoesNotStopTheTasksOfAGroup(t *testing.T) {
 	for _, test := range []struct{ pods, workers, groups, tasks, limit, others int }{
 		{2, 8, 6, 10, 3, 0},
 		{1, 8, 6, 10, 1, 0},

@@ -35,7 +35,7 @@ func enqueueEach(c *clustertest.Cluster, n int, task func(i int) core.Task) {
 
 // A task takes eight round trips and its claim takes one, so at most 89% are possible. An ordered task
 // also waits for the result of the previous one, which leaves 80%.
-func TestBacklogKeepsTheWorkersBusy(t *testing.T) {
+func TestHeavy_BacklogKeepsTheWorkersBusy(t *testing.T) {
 	const roundTrip, taskTime, warmUp, measured = 2500 * time.Microsecond, 20 * time.Millisecond, time.Second, 2 * time.Second
 	for name, test := range map[string]struct {
 		usable, percent int
@@ -75,7 +75,7 @@ func TestBacklogKeepsTheWorkersBusy(t *testing.T) {
 }
 
 // The model is one queue from which every free worker takes the next task without delay.
-func TestTasksWaitLittleLongerThanInOneSharedQueue(t *testing.T) {
+func TestHeavy_TasksWaitLittleLongerThanInOneSharedQueue(t *testing.T) {
 	const pods, workers, roundTrip, tasks = 16, 2, time.Millisecond, 450
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		startDistantPods(c, pods, workers, roundTrip, clustertest.TakesAsNamed)

@@ -254,9 +254,9 @@ func (c *modelCluster) run() error {
 	return c.heal()
 }
 
-// TestPlanRandomHistories runs many random histories in which members fail, return, join and
+// TestHeavy_PlanRandomHistories runs many random histories in which members fail, return, join and
 // leave, sometimes in the middle of a series of changes.
-func TestPlanRandomHistories(t *testing.T) {
+func TestHeavy_PlanRandomHistories(t *testing.T) {
 	t.Parallel()
 	changes, stops := 0, 0
 	for seed := range uint64(400) {

@@ -222,9 +222,9 @@ func peerKinds() []Peer {
 	return all
 }
 
-// TestPlanExhaustive checks every cluster of a leader and up to four other members. Each change
+// TestHeavy_PlanExhaustive checks every cluster of a leader and up to four other members. Each change
 // must keep the invariants, and the changes must end in the correct configuration.
-func TestPlanExhaustive(t *testing.T) {
+func TestHeavy_PlanExhaustive(t *testing.T) {
 	t.Parallel()
 	l := planLimits()
 	all := peerKinds()
