@@ -14,12 +14,12 @@ type Field struct {
 	Name    string // the JSON name, with a dot for a nested field
 	Of      Owner
 	Label   string // in the dashboard
-	Example string // a valid value other than the default, as JSON; the tests set the field to it
+	Example string // a valid value other than the default, as JSON; only the tests use it
 
 	// Help and Default are Markdown, in which `name` can refer to another field. Help consists of
 	// sentences, and one {word} in it names the flag's value, unless the field is a Boolean.
 	Help    string
-	Default string
+	Default string   // or one of the constants required, none and off
 	Choices []Choice // the values of a policy, starting with the default
 
 	// Needs is the feature that keeps a definition with this field from older pods (R12). A new field
@@ -51,7 +51,7 @@ const (
 const Nothing = "-"
 
 // An Inheritance tells whether a run with a custom payload (core.Scheduler.RunWith) takes a field
-// from its job.
+// from its job. It takes the fields that decide how and where a job runs, but not when.
 type Inheritance int
 
 // The zero value is invalid, so that each row has to decide.
