@@ -84,7 +84,7 @@ func TestReversalKeepsTheHoldsOfBothBackends(t *testing.T) {
 				p := heldPair(t)
 				before := p.starts("busy", "tick")
 				must(t, p[1].Hold(t.Context(), core.Hold{Queue: "other", Reason: "standby"}))
-				_, err := transfer.Migrate(t.Context(), p[0].store, &dyingStore{Store: p[1].store, writes: 1 + writes}, core.MigrateOptions{})
+				_, err := transfer.Migrate(t.Context(), p[0].store, dyingAfter(p[1].store, 1+writes), core.MigrateOptions{})
 				wantError(t, err, core.ErrClosed, "")
 				must(t, p[1].migrateTo(p[0]))
 				m, err := p[0].Maintenance(t.Context())

@@ -130,7 +130,7 @@ func migratePartly(origin, other *site, writes int) {
 		migrateFully(origin, other)
 		return
 	}
-	_, err := transfer.Migrate(origin.t.Context(), origin.store, &dyingStore{Store: other.store, writes: writes}, core.MigrateOptions{AllowUnserved: true})
+	_, err := transfer.Migrate(origin.t.Context(), origin.store, dyingAfter(other.store, writes), core.MigrateOptions{AllowUnserved: true})
 	wantError(origin.t, err, core.ErrClosed, "")
 }
 

@@ -25,7 +25,7 @@ func TestMergeBringsBackOnlyJobs(t *testing.T) {
 		_, err := s.DeleteAll(ctx, "deleted", "running")
 		must(t, errors.Join(err, s.EndHold(ctx, ""), s.Uncordon(ctx, "p")))
 
-		_, err = transfer.Restore(ctx, &dyingStore{Store: s.store, writes: 1}, bytes.NewReader(file), transfer.RestoreOptions{Merge: true})
+		_, err = transfer.Restore(ctx, dyingAfter(s.store, 1), bytes.NewReader(file), transfer.RestoreOptions{Merge: true})
 		wantError(t, err, core.ErrClosed, "")
 		r, err := s.restore(file, transfer.RestoreOptions{})
 		must(t, err)

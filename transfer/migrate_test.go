@@ -29,7 +29,7 @@ func TestMigrateKeepsEverything(t *testing.T) {
 				_, err := a.restore(file, transfer.RestoreOptions{})
 				must(t, err)
 				stores := []core.Store{a.store, b.store}
-				stores[variant%2] = &dyingStore{Store: stores[variant%2], writes: writes}
+				stores[variant%2] = dyingAfter(stores[variant%2], writes)
 				_, err = transfer.Migrate(t.Context(), stores[0], stores[1], core.MigrateOptions{AllowUnserved: true})
 				if finished = err == nil; variant >= 2 {
 					a, b = b, a

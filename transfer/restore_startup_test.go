@@ -172,7 +172,7 @@ func TestRepeatedRestoreListsSkippedFireTimes(t *testing.T) {
 		time.Sleep(3 * time.Hour)
 		for writes, finished := 0, false; !finished; writes++ {
 			s := newSite(t, core.Options{})
-			r, err := transfer.Restore(t.Context(), &dyingStore{Store: s.store, writes: writes}, bytes.NewReader(file), transfer.RestoreOptions{})
+			r, err := transfer.Restore(t.Context(), dyingAfter(s.store, writes), bytes.NewReader(file), transfer.RestoreOptions{})
 			finished = err == nil
 			if !finished {
 				r, err = s.restore(file, transfer.RestoreOptions{})
@@ -210,7 +210,7 @@ func TestRepeatedRestoreListsSkipsThatHaveLeftTheHistory(t *testing.T) {
 		s := newSite(t, core.Options{})
 		const maxTries = 50 // the expected skips must end within the first hour
 		for try := range maxTries {
-			r, err := transfer.Restore(t.Context(), &dyingStore{Store: s.store, writes: try / 3}, bytes.NewReader(file), transfer.RestoreOptions{})
+			r, err := transfer.Restore(t.Context(), dyingAfter(s.store, try/3), bytes.NewReader(file), transfer.RestoreOptions{})
 			if err != nil {
 				time.Sleep(time.Minute)
 				continue

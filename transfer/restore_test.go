@@ -23,7 +23,7 @@ func TestRestoreKeepsEverything(t *testing.T) {
 		file, want := old.backup(), old.contents()
 		for writes, finished := 0, false; !finished; writes++ {
 			s := newSite(t, core.Options{})
-			_, err := transfer.Restore(t.Context(), &dyingStore{Store: s.store, writes: writes}, bytes.NewReader(file), transfer.RestoreOptions{})
+			_, err := transfer.Restore(t.Context(), dyingAfter(s.store, writes), bytes.NewReader(file), transfer.RestoreOptions{})
 			if finished = err == nil; !finished {
 				_, err = s.restore(file, transfer.RestoreOptions{})
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -196,23 +197,12 @@ func wantError(t *testing.T, err, kind error, text string) {
 	}
 }
 
-// A dyingStore is closed after a number of writes.
-type dyingStore struct {
-	core.Store
-
-	mu     sync.Mutex
-	writes int
-}
-
-func (d *dyingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	d.mu.Lock()
-	if len(ops) > 0 {
-		d.writes--
-	}
-	dead := d.writes < 0
-	d.mu.Unlock()
-	if dead {
-		return core.Applied{}, core.ErrClosed
-	}
-	return d.Store.Apply(ctx, ops)
+// dyingAfter returns a store that is closed after a number of writes.
+func dyingAfter(store core.Store, writes int) core.Store {
+	return countedStore{store, new(atomic.Int64), func(n int64) error {
+		if n > int64(writes) {
+			return core.ErrClosed
+		}
+		return nil
+	}}
 }
