@@ -43,7 +43,7 @@ func (n *node) holdQuorum() {
 			return
 		}
 		if len(waiting) == 0 {
-			n.log.Warn("stopping this member breaks the quorum while other pods are running jobs; restart this member before stopping them, or their outcomes are lost",
+			n.log.Warn("stopping this member breaks the quorum while other pods are serving; restart this member before stopping them, or their outcomes are lost",
 				slog.Any("pods", overdue))
 			return
 		}
@@ -67,7 +67,7 @@ type heartbeat struct {
 	seen   time.Time
 }
 
-// dependents returns the names of the pods to wait for, and of the pods that are still running jobs
+// dependents returns the names of the pods to wait for, and of the pods that could lose outcomes
 // after their wait limit has passed.
 func (w *podWatch) dependents(sessions []core.Session, voters int) (waiting, overdue []string) {
 	forIdle, forBusy := holdForSignal, holdForRuns
@@ -86,7 +86,7 @@ func (w *podWatch) dependents(sessions []core.Session, voters int) (waiting, ove
 		}
 		if draining || waited < forIdle || running > 0 && waited < forBusy {
 			waiting = append(waiting, s.Pod)
-		} else if running > 0 {
+		} else if running > 0 || voters > 1 { // an idle pod can claim a run at any moment
 			overdue = append(overdue, s.Pod)
 		}
 	}

@@ -144,3 +144,20 @@ func TestOnlyAPivotalMemberWaits(t *testing.T) {
 		f.stopAll(0)
 	})
 }
+
+func TestIdlePodIsNamedWhenTheQuorumEnds(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startEmbedded(t, true, slowWork)
+		defer f.stopAll(0)
+		store, err := New(t.Context(), f.settings[clientPod])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer store.Close()
+		sessions, err := store.Sessions(t.Context())
+		pods := podWatch{start: time.Now().Add(-holdForSignal), heartbeats: map[string]heartbeat{}}
+		if waiting, overdue := pods.dependents(sessions, 3); err != nil || len(waiting) != 0 || len(overdue) != len(f.pods) {
+			t.Errorf("the member waits for %q and warns about %q (%v), want a warning about all pods", waiting, overdue, err)
+		}
+	})
+}
