@@ -2,6 +2,7 @@ package jobcmd
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -50,13 +51,22 @@ resume the job first.
 
 // bulkPause pauses the jobs that are not already paused for at least as long.
 func bulkPause(reason string, until time.Time) *bulkChange {
-	return &bulkChange{
+	b := &bulkChange{
 		verb: "pause", done: "paused",
-		needed: func(j *core.JobStatus) bool {
-			return j.Paused == nil || !j.Paused.Until.IsZero() && (until.IsZero() || j.Paused.Until.Before(until))
-		},
 		apply: func(ctx context.Context, s client.Client, id string) error { return s.Pause(ctx, id, reason, until) },
 	}
+	b.needed = func(j *core.JobStatus) bool {
+		if j.Paused == nil {
+			return true
+		}
+		endsEarlier := !j.Paused.Until.IsZero() && (until.IsZero() || j.Paused.Until.Before(until))
+		if endsEarlier && j.Paused.Reason != reason {
+			b.warning = fmt.Sprintf("this replaces shorter pauses, such as %q of %s until %s; if you resume such a job earlier, pause it again",
+				j.Paused.Reason, j.ID, explain.UTC(j.Paused.Until))
+		}
+		return endsEarlier
+	}
+	return b
 }
 
 // pauseJob pauses a job. It notes in ch the runs that will still start, and a longer pause that was kept.
