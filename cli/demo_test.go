@@ -67,6 +67,13 @@ func TestDemoCounts(t *testing.T) {
 	}
 }
 
+func TestDemoCountsIdlePods(t *testing.T) {
+	t.Parallel()
+	withFleet(t, 0, nil, func(f *virtualFleet) {
+		f.run(0, "demo --backend test://demo --jobs 1 --every 1s --for 1s --http=", "Total executions: 1\nNumber of pods: 4\n", ": 0 times\n")
+	})
+}
+
 // TestDemoFailsOnBadRuns changes the execution log while the demo is running.
 func TestDemoFailsOnBadRuns(t *testing.T) {
 	t.Parallel()

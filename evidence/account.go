@@ -23,6 +23,15 @@ type Session struct {
 	Opened  time.Time `json:"opened"`
 }
 
+// sessionsByFile indexes sessions by the name of the file that lists their executions.
+func sessionsByFile(sessions []Session) map[string]Session {
+	byFile := make(map[string]Session, len(sessions))
+	for _, s := range sessions {
+		byFile[fileName(s.Pod, s.Session, executionsExt)] = s
+	}
+	return byFile
+}
+
 // An Account is an explanation for a gap in the execution log. The gap is a fire time, or a range
 // of fire times, that has no finished execution. For example, a policy may have skipped the run, or
 // the pod may have died.

@@ -3,7 +3,6 @@ package evidence
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -304,16 +303,7 @@ func TestIdlePod(t *testing.T) {
 				all[i].Pod, all[i].Session = pod, "s-"+pod
 			}
 			dir := writeAll(t, all, run)
-			w := NewWriter(dir)
-			if err := w.Announce("idle", "s9"); err != nil {
-				t.Fatal(err)
-			}
-			if err := w.Close(); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.Chtimes(filepath.Join(dir, "idle-s9.jsonl"), c.opened, c.opened); err != nil {
-				t.Fatal(err)
-			}
+			writeSession(t, dir, Session{Pod: "idle", Session: "s9", Opened: c.opened})
 			rep := Check(readAll(t, dir), after, nil)
 			if !c.fails {
 				if !rep.OK() {

@@ -14,7 +14,8 @@
 // The log is a directory with these files:
 //
 //   - <pod>-<session>.jsonl has one line per execution. Each pod writes its own file. An empty file
-//     shows that the pod has existed since the file was created (see [Writer.Announce]).
+//     shows an idle session (see [Writer.Announce]). That session began at the time in its account
+//     file or, if there is none, when the empty file was last modified.
 //   - <pod>-<session>.account has a pod's own report on its session and on fire times that did not
 //     execute.
 //   - jobs.json describes the latest test run. The pod that creates the jobs writes it.

@@ -22,9 +22,9 @@ type sessionActivity struct {
 // session.
 func collectSessions(sessions []Session, records []Record, idle []IdleFile) []*sessionActivity {
 	type key struct{ pod, session string }
-	announced, byFile := make(map[key]Session), make(map[string]Session)
+	announced, byFile := make(map[key]Session), sessionsByFile(sessions)
 	for _, s := range sessions {
-		announced[key{s.Pod, s.Session}], byFile[fileName(s.Pod, s.Session, executionsExt)] = s, s
+		announced[key{s.Pod, s.Session}] = s
 	}
 	activity := make(map[key]*sessionActivity)
 	for i := range records {

@@ -20,9 +20,27 @@ func writeSession(t *testing.T, dir string, s Session) {
 	for ext, text := range map[string]string{accountExt: string(line) + "\n", executionsExt: ""} {
 		appendTo(t, filepath.Join(dir, fileName(s.Pod, s.Session, ext)), text)
 	}
-	if info, err := os.Stat(filepath.Join(dir, fileName(s.Pod, s.Session, executionsExt))); err == nil && info.Size() == 0 {
-		if err := os.Chtimes(filepath.Join(dir, info.Name()), s.Opened, s.Opened); err != nil {
+}
+
+// TestIdlePodIsDatedByItsAccount changes the modification time of a log file, as copying it would.
+func TestIdlePodIsDatedByItsAccount(t *testing.T) {
+	opened, copied := base.Add(-time.Second), base.Add(time.Hour)
+	dir := writeAll(t, cleanRecords(), cleanRun())
+	writeSession(t, dir, Session{Pod: "west/1", Session: "s9", Opened: opened})
+	if err := os.Chtimes(filepath.Join(dir, "west_1-s9.jsonl"), copied, copied); err != nil {
+		t.Fatal(err)
+	}
+	if rep := Check(readAll(t, dir), after, nil); rep.PodCount != 5 || len(rep.Idle) != 1 || !rep.Idle[0].Opened.Equal(opened) {
+		t.Errorf("%d pods, of which %v are idle; want 5, and one idle since %v", rep.PodCount, rep.Idle, opened)
+	}
+
+	// The modification time applies if the account has no time.
+	for _, account := range []string{"", `{"pod":"west/1","session":"s9"}`} {
+		if err := os.WriteFile(filepath.Join(dir, "west_1-s9.account"), []byte(account), 0o600); err != nil {
 			t.Fatal(err)
+		}
+		if idle := readAll(t, dir).Idle; len(idle) != 1 || !idle[0].Opened.Equal(copied) {
+			t.Errorf("with the account %q, the idle files are %v; want one from %v", account, idle, copied)
 		}
 	}
 }

@@ -49,7 +49,7 @@ type Record struct {
 // [Writer.Announce] creates it at the start of the session.
 type IdleFile struct {
 	File   string    `json:"file"`
-	Opened time.Time `json:"opened"` // modification time, which for an empty file is its creation time
+	Opened time.Time `json:"opened"` // [Session.Opened], or the modification time if that is unknown
 }
 
 // An Unreadable value describes a log line that could not be parsed. [Check] reports the line as a
@@ -105,7 +105,19 @@ func Read(dir string) (*Evidence, error) {
 	slices.SortStableFunc(ev.Runs, func(a, b Run) int {
 		return cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.ID, b.ID))
 	})
+	ev.dateIdleFiles()
 	return ev, nil
+}
+
+// dateIdleFiles replaces modification times with the times that the pods have logged. A modification
+// time comes from the file system's clock, and it changes when the directory is copied.
+func (ev *Evidence) dateIdleFiles() {
+	sessions := sessionsByFile(ev.Sessions)
+	for i, f := range ev.Idle {
+		if opened := sessions[f.File].Opened; !opened.IsZero() {
+			ev.Idle[i].Opened = opened.UTC()
+		}
+	}
 }
 
 // readJobs reads a jobs file and adds its test run. The latest test run normally appears in both
