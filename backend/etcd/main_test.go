@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -13,13 +14,18 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// open opens a store that is closed when the test ends.
+// storesOpened counts the stores that open has returned.
+var storesOpened atomic.Int64
+
+// open opens a store that is closed when the test ends. Each store gets the next mark key, because
+// two random ones could be the same; see numMarks.
 func open(t *testing.T, url string) *Store {
 	t.Helper()
 	s, err := tryOpen(t.Context(), url)
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.tracker.slot = int(storesOpened.Add(1) % numMarks)
 	t.Cleanup(func() { _ = s.Close() })
 	return s
 }

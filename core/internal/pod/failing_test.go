@@ -83,7 +83,8 @@ func TestRetriesContinueIfEveryPodFails(t *testing.T) {
 	}
 }
 
-func TestFailingPodKeepsToItsShare(t *testing.T) { testFailingPodInBacklog(t, 300) }
+// With fewer tasks, the broken pod's random stripes could hold more than the allowed share.
+func TestFailingPodKeepsToItsShare(t *testing.T) { testFailingPodInBacklog(t, 600) }
 
 // The broken pod's share exceeds the number of tasks that a pod can set aside.
 func TestRelease_FailingPodInLargeBacklog(t *testing.T) { testFailingPodInBacklog(t, 36_000) }
