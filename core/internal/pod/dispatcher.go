@@ -93,9 +93,9 @@ func (d *dispatcher) lead(stop <-chan struct{}) {
 // dispatchDue starts every group that is due, and returns how long the leader may wait afterwards.
 // It returns early if *leads becomes false.
 func (d *dispatcher) dispatchDue(stop <-chan struct{}, leads *bool) time.Duration {
-	now := d.clock.Now().Store
 	napped := false // at most one precise sleep for each wake-up
 	for {
+		now := d.clock.StoreTime() // in every round, because a run comes back if the clock has stepped back
 		group, next, size := d.pop(now)
 		if group != nil {
 			d.dispatch(group, stop, leads)
@@ -116,7 +116,6 @@ func (d *dispatcher) dispatchDue(stop <-chan struct{}, leads *bool) time.Duratio
 			return wait - timerSlack
 		}
 		sleepExactly(wait)
-		now = d.clock.Now().Store
 		napped = true
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -100,4 +101,33 @@ func TestDispatcherRunsBriefRunsInline(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Pod.execute hands a run back if the clock has stepped back since the run was dispatched. The
+// dispatcher must then wait instead of spinning.
+func TestDispatcherWaitsAfterClockStepsBack(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const step = 4 * time.Second
+		var behind atomic.Int64
+		c := clock.New(func() time.Time { return time.Now().Add(-time.Duration(behind.Load())) })
+		s := &dispatcher{clock: c, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*heldRun{}}
+		due := c.Now().Store + clock.Second
+		dispatchedAgain := make(chan clock.Micros, 1)
+		s.workers = &workerPool{limit: 8, idle: func() {}, run: func(held *heldRun) {
+			if behind.CompareAndSwap(0, int64(step)) {
+				s.add(held, due)
+				return
+			}
+			dispatchedAgain <- c.Now().Store
+		}}
+		stop := make(chan struct{})
+		defer close(stop)
+		go s.loop(stop)
+
+		s.add(&heldRun{brief: true}, due)
+		if at := <-dispatchedAgain; at != due {
+			t.Errorf("the run was dispatched again at %v, want %v", at.Time(), due.Time())
+		}
+	})
 }
