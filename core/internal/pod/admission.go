@@ -87,5 +87,5 @@ func (pod *Pod) admitsFireTimes(job *heldJob, now clock.Reading) bool {
 	if job.turn != nil || !needsAdmission(job.spec) { // admitTurn has decided about a turn
 		return true
 	}
-	return !pod.waitsForStuckHandlers(job.spec) && !pod.leavesToFullPod(job, now)
+	return !pod.waitsForStuckHandlers(job.spec) && !pod.leavesToBusyPod(job, now)
 }

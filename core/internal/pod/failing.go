@@ -78,9 +78,10 @@ func (pod *Pod) keepsToShare(job *heldJob, now clock.Reading) bool {
 	return fails && !pod.failures.byHandler[class.handler].help.grant(spec.ID, now.Mono)
 }
 
-// leavesToFullPod reports whether a failing pod would get a job only because a healthy pod has no
-// free worker. The job then waits briefly for that pod's next worker, but never becomes a misfire.
-func (pod *Pod) leavesToFullPod(job *heldJob, now clock.Reading) bool {
+// leavesToBusyPod reports whether a failing pod would get a job only because a healthy pod is full
+// or has a backlog. The job then stays due for the sweep. The failing pod declines it for at most
+// half of its misfire threshold.
+func (pod *Pod) leavesToBusyPod(job *heldJob, now clock.Reading) bool {
 	class := classOf(job.spec)
 	if !pod.failures.predictsFailure(class.handler, job.spec.Group, job.spec.ID) {
 		return false
@@ -90,6 +91,9 @@ func (pod *Pod) leavesToFullPod(job *heldJob, now clock.Reading) bool {
 	}
 	assignment := pod.fleet.assigner.ForBucket(class.queue, assign.BucketOf(job.due))
 	return pod.hasPeer(class, func(peer *fleet.Peer) bool {
-		return class.worksOn(peer) && peer.Status.Full && assignment.RankOf(job.rec.Stripe, peer.ID) == 0
+		// A pod with a backlog stops being full whenever it starts a task, which can happen after
+		// this pod has prefetched the job in its place.
+		busy := peer.Status.Full || peer.Status.Backlog
+		return class.worksOn(peer) && busy && assignment.RankOf(job.rec.Stripe, peer.ID) == 0
 	})
 }

@@ -141,7 +141,14 @@ func TestRepairedPodTakesRetriesWhileTheOthersAreBusy(t *testing.T) {
 	})
 }
 
-func TestFailingPodLeavesJobsToBusyPods(t *testing.T) {
+func TestFailingPodLeavesJobsToBusyPods(t *testing.T) { testFailingPodBesideBusyPods(t, 100, 60) }
+
+// With 600 jobs, the variance is low enough to distinguish a share of one third from one half.
+func TestHeavy_FailingPodGetsAThirdOfTheJobs(t *testing.T) { testFailingPodBesideBusyPods(t, 600, 260) }
+
+// testFailingPodBesideBusyPods runs n jobs, of which the broken pod may get up to limit. The limit must
+// be five standard deviations above a third, because the assignment is random.
+func testFailingPodBesideBusyPods(t *testing.T, n, limit int) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
@@ -153,19 +160,19 @@ func TestFailingPodLeavesJobsToBusyPods(t *testing.T) {
 		}
 		c.Start(core.Options{Name: "broken"}, func(context.Context, core.Run) error { return errBrokenPod })
 		time.Sleep(2 * time.Second)
-		enqueueCopies(c, 600, core.Task{ID: "backlog", AtMostOnce: true})
-		const n = 100
+		enqueueCopies(c, 6*n, core.Task{ID: "backlog", AtMostOnce: true})
+		const gap = 450 * time.Millisecond
 		for i := range n {
-			at := time.Now().Add(3*time.Second + time.Duration(i)*450*time.Millisecond)
+			at := time.Now().Add(3*time.Second + time.Duration(i)*gap)
 			c.Put(core.Job{ID: fmt.Sprint("job", i), Handler: "work", Schedule: core.At(at)})
 		}
-		time.Sleep(55 * time.Second)
+		time.Sleep(10*time.Second + time.Duration(n)*gap)
 
 		calls := map[string]int{}
 		for i := range n {
 			calls[fmt.Sprint(podsOf(c, fmt.Sprint("job", i)))]++
 		}
-		if calls["[a]"]+calls["[b]"]+calls["[broken]"] != n || calls["[broken]"] > n*6/10 {
+		if calls["[a]"]+calls["[b]"]+calls["[broken]"] != n || calls["[broken]"] > limit {
 			t.Errorf("jobs by their pods: %v; want each to run once, and about a third on the broken pod", calls)
 		}
 	})
