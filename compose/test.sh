@@ -100,12 +100,12 @@ total() { sed -nE 's/.*Total executions: ([0-9]+).*/\1/p' "$scratch/report"; }
 
 # passes ARGS... runs the analyzer through Compose, and succeeds if $scratch/report then has no
 # failure other than one idle pod. A hash assigns the 30 runs, so one pod gets none in about 1 of
-# 2,000 tests. check_sharing proves without chance that all four pods take turns.
+# 2,000 tests. check_sharing waits until all four pods have run a job.
 passes() {
 	local status=0 failures
 	compose "$@" >"$scratch/report" 2>"$scratch/errors" || status=$?
 	cat "$scratch/report"
-	((status == 0)) || cat "$scratch/errors" >&2
+	((status == 0)) || say "the analyzer exited with code $status: $(<"$scratch/errors")" >&2
 	failures=$(grep -o 'FAIL[[:print:]]*' "$scratch/report") || return "$status"
 	((status <= 1)) && [[ $failures == 'FAIL: Pods that took no part (1)' ]]
 }
@@ -115,7 +115,7 @@ analyze() {
 	local title=$1
 	shift
 	say "$title"
-	passes "$@" || die "$title: exit $?"
+	passes "$@" || die "$title: the analysis failed; see the output above"
 	wants 'DISTRIBUTED TEST RESULTS' 'No duplicates found' 'PASS: Total executions' 'PASS: No duplicate executions detected'
 	[[ $(total) -ge 1 ]] || die "$title: the report counts no executions"
 }

@@ -49,7 +49,7 @@ type Record struct {
 // [Writer.Announce] creates it at the start of the session.
 type IdleFile struct {
 	File   string    `json:"file"`
-	Opened time.Time `json:"opened"` // [Session.Opened], or the modification time if that is unknown
+	Opened time.Time `json:"opened"` // [Session.Opened], or the modification time if no account file gives a time
 }
 
 // An Unreadable value describes a log line that could not be parsed. [Check] reports the line as a

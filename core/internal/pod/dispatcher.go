@@ -95,7 +95,8 @@ func (d *dispatcher) lead(stop <-chan struct{}) {
 func (d *dispatcher) dispatchDue(stop <-chan struct{}, leads *bool) time.Duration {
 	napped := false // at most one precise sleep for each wake-up
 	for {
-		now := d.clock.StoreTime() // in every round, because a run comes back if the clock has stepped back
+		// Reread the clock, because Pod.execute requeues a run if the clock has stepped back.
+		now := d.clock.StoreTime()
 		group, next, size := d.pop(now)
 		if group != nil {
 			d.dispatch(group, stop, leads)
