@@ -98,30 +98,26 @@ wants() {
 # total prints the total number of executions in the report.
 total() { sed -nE 's/.*Total executions: ([0-9]+).*/\1/p' "$scratch/report"; }
 
-# passes ARGS... runs the analyzer through Compose, and succeeds if $scratch/report then has no
-# failure other than one idle pod. A hash assigns the 30 runs, so one pod gets none in about 1 of
-# 2,000 tests. check_sharing waits until all four pods have run a job.
-passes() {
-	local status=0 failures
-	compose "$@" >"$scratch/report" 2>"$scratch/errors" || status=$?
-	cat "$scratch/report"
-	((status == 0)) || say "the analyzer exited with code $status: $(<"$scratch/errors")" >&2
-	failures=$(grep -o 'FAIL[[:print:]]*' "$scratch/report") || return "$status"
-	((status <= 1)) && [[ $failures == 'FAIL: Pods that took no part (1)' ]]
-}
-
-# analyze TITLE ARGS... prints the analyzer's report and requires it to pass.
+# analyze TITLE ARGS... runs the analyzer through Compose, prints its report and requires it to
+# pass.
 analyze() {
 	local title=$1
 	shift
 	say "$title"
-	passes "$@" || die "$title: the analysis failed; see the output above"
+	compose "$@" >"$scratch/report" 2>"$scratch/errors" || {
+		local status=$?
+		cat "$scratch/report" "$scratch/errors" >&2
+		die "$title: exit $status"
+	}
+	cat "$scratch/report"
 	wants 'DISTRIBUTED TEST RESULTS' 'No duplicates found' 'PASS: Total executions' 'PASS: No duplicate executions detected'
+	! grep -qF FAIL "$scratch/report" || die "$title: the report contains a failure"
 	[[ $(total) -ge 1 ]] || die "$title: the report counts no executions"
 }
 
-# complete checks that the report covers a full-length run of every job, spread over the pods. Two
-# idle pods are too unlikely to happen by chance.
+# complete checks that the report covers a full-length run of every job, spread over the pods. A hash
+# assigns the runs, and with 30 runs it leaves one pod without any in about 1 of 1,400 tests. Two idle
+# pods are too unlikely to happen by chance, and check_sharing requires all four pods to take a turn.
 complete() {
 	local n busy job
 	n=$(total)
@@ -197,7 +193,7 @@ check_sharing() {
 
 # passes_so_far succeeds if the analyzer passes while the pods run. It fails for as long as a run is
 # late. Repeating it hides no violation, because the execution logs keep every duplicate and gap.
-passes_so_far() { prints 'PASS: No duplicate executions detected' passes run --rm analyzer; }
+passes_so_far() { prints 'PASS: No duplicate executions detected' compose run --rm analyzer; }
 
 # has_ended succeeds once the last fire time has passed and no run is outstanding.
 has_ended() {
