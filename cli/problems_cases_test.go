@@ -178,6 +178,15 @@ func jobProblemCases() []problemCase {
 			create: func(x *site) { x.addJob("j --every 1h --misfire-until 10s") },
 		},
 		{
+			kind: health.JobSetting, severity: health.Notice, why: "j", advice: "--requires-within",
+			create: func(x *site) {
+				x.addJob("sales --every 1h --on-success j")
+				x.addJob("stock --every 1h --on-success j")
+				x.addJob("j --requires sales --requires stock")
+			},
+			fix: func(x *site) { x.run("job update j --requires-within 59m") },
+		},
+		{
 			kind: health.JobRemoved, severity: health.Notice, why: "j", advice: "belfry job delete",
 			create: func(x *site) {
 				path := x.file("jobs: [{id: j, schedule: every 1h, handler: work}]")

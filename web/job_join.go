@@ -8,8 +8,8 @@ import (
 )
 
 // addRequiredJobs reads the jobs that the join j requires, and sets the health and the unlinked jobs
-// in a. The snapshot is not enough, because it omits jobs in a large cluster, and holds only the
-// required jobs that were missing when it was read.
+// in a. The snapshot is not enough, because it omits jobs in a large cluster, and can be older
+// than the definition of j.
 func (q *request) addRequiredJobs(a *jobResponse, j *core.JobStatus, x *snapshot) error {
 	required := health.KnownJobs{}
 	if x.Starters != nil { // a cycle can include jobs that j does not require

@@ -95,7 +95,7 @@ func ReadAround(ctx context.Context, s Source, job *core.JobStatus) (*Cluster, e
 	jobs := []core.JobStatus{*job}
 	required, err := ReadRequiredJobs(ctx, readerWith{JobReader: s, known: job}, jobs, len(job.Requires))
 	if err == nil {
-		err = required.readNestedJoins(ctx, s, relevantUpstreamIDs(jobs))
+		err = required.readNestedJoins(ctx, s, job.Requires)
 	}
 	if err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ type Judge struct {
 	// Text looks up the error message of an outcome, because job listings omit it. Text may be nil.
 	Text func(*core.Outcome) string
 
-	// Required holds the upstream jobs that joins wait for. If it is nil, their states are unknown.
+	// Required holds the upstream jobs that joins require. If it is nil, their states are unknown.
 	Required KnownJobs
 
 	// Starters holds the jobs that can start a join directly. If it is nil, no cycle of joins is reported.
@@ -62,7 +62,7 @@ func (x *Judge) JobProblems(j *core.JobStatus) []Problem {
 	add(x.delay(j), x.hungRun(j))
 	if j.Paused == nil && !j.Deleted {
 		add(x.ratedFailure(j), x.blockedJoin(j), x.aheadOfClock(j))
-		add(x.silence(j, found), skipping(j), removed(j), x.ineffectiveLimit(j))
+		add(x.silence(j, found), skipping(j), removed(j), x.riskySetting(j))
 	}
 	add(miscounted(j))
 	return x.withoutSymptoms(found)

@@ -10,12 +10,12 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// ineffectiveLimit returns the problem of a valid definition that escapes a limit, or nil.
-func (x *Judge) ineffectiveLimit(j *core.JobStatus) *Problem {
+// riskySetting returns the problem of a valid definition that may not work as intended, or nil.
+func (x *Judge) riskySetting(j *core.JobStatus) *Problem {
 	if j.IsTask() {
 		return nil
 	}
-	return cmp.Or(x.missingGroupRate(j), shortMisfireLimit(j))
+	return cmp.Or(x.missingGroupRate(j), shortMisfireLimit(j), x.joinWithoutWindow(j))
 }
 
 // missingGroupRate reports a job that lacks the rate of another job in its group. An override gives all
@@ -63,5 +63,18 @@ func shortMisfireLimit(j *core.JobStatus) *Problem {
 		Kind: JobSetting, Severity: Notice,
 		Cause:  fmt.Sprintf("misfire.until is %s, but a run can start up to %s late without counting as missed", until, timetext.Short(threshold)),
 		Remedy: "lower misfire.after with belfry job update " + explain.ShellQuote(j.ID) + " --misfire-after " + until,
+	}
+}
+
+// joinWithoutWindow reports a join that needs a time window to pair the right runs.
+func (x *Judge) joinWithoutWindow(j *core.JobStatus) *Problem {
+	missing := x.Required.MissingWindow(&j.Job, x.Now)
+	if !missing.Exists() {
+		return nil
+	}
+	return &Problem{
+		Kind: JobSetting, Severity: Notice,
+		Cause:  "the join can pair the wrong runs, because " + missing.Cause,
+		Remedy: missing.Remedy + ", with belfry job update " + explain.ShellQuote(j.ID) + " --requires-within DURATION",
 	}
 }

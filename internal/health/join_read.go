@@ -32,10 +32,10 @@ func (r readerWith) Job(ctx context.Context, id string) (core.JobStatus, error) 
 // is unknown has no entry, for example because it is outside the reader's scope.
 type KnownJobs map[string]*core.JobStatus
 
-// ReadRequiredJobs returns the upstream jobs that the joins among jobs wait for. It reads up to
+// ReadRequiredJobs returns the upstream jobs that the joins among jobs require. It reads up to
 // limit of them, because a list can omit a job that exists, or the details of its history.
 func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, limit int) (KnownJobs, error) {
-	ids := relevantUpstreamIDs(jobs)
+	ids := requiredIDs(jobs)
 	unread := map[string]bool{}
 	for _, id := range ids {
 		unread[id] = true
@@ -114,18 +114,11 @@ func (x *Judge) withDetails(j *core.JobStatus) *core.JobStatus {
 	return &detailed
 }
 
-// relevantUpstreamIDs returns the IDs that the joins among jobs wait for, with duplicates. The
-// rules about a time window need all required jobs.
-func relevantUpstreamIDs(jobs []core.JobStatus) []string {
+// requiredIDs returns the IDs that the joins among jobs require, with duplicates.
+func requiredIDs(jobs []core.JobStatus) []string {
 	var ids []string
 	for i := range jobs {
-		switch j := &jobs[i]; {
-		case j.Join == nil:
-		case j.RequiresWithin > 0:
-			ids = append(ids, j.Requires...)
-		default:
-			ids = append(ids, j.Join.Missing...)
-		}
+		ids = append(ids, jobs[i].Requires...)
 	}
 	return ids
 }

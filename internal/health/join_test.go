@@ -128,6 +128,7 @@ func TestOnlyAReadProvesThatAJobDoesNotExist(t *testing.T) {
 	t.Parallel()
 	join := partWayJoin()
 	join.Join.Missing = []string{"listed", "unlisted", "hidden", "gone", "beyond-limit"}
+	join.Requires = join.Join.Missing
 	jobs := []core.JobStatus{*join, *join, {Job: core.Job{ID: "listed"}}}
 	reader := &fakeReader{errs: map[string]error{"hidden": core.ErrForbidden, "gone": core.ErrNotFound}}
 	required, err := ReadRequiredJobs(t.Context(), reader, jobs, 3)

@@ -99,7 +99,7 @@ var kinds = []kindInfo{
 	{TasksFailed, AreaTasks, "%s has failed", "%s have failed"},
 	{JobSkipping, AreaJobs, "%s cannot keep up with its schedule", "%s cannot keep up with their schedules"},
 	{JobRemoved, AreaJobs, "%s was removed from its job file", "%s were removed from their job file"},
-	{JobSetting, AreaJobs, "%s can exceed a limit", ""},
+	{JobSetting, AreaJobs, "%s has a risky setting", "%s have risky settings"},
 	{PodFailing, AreaPods, "%s fails what other pods complete", "%s fail what other pods complete"},
 	{PodSilent, AreaPods, "%s stopped sending heartbeats", ""},
 	{PodStuck, AreaPods, "%s has stuck handlers", "%s have stuck handlers"},

@@ -177,17 +177,17 @@ func (c *Checker) checkWindow(ctx context.Context, join string) *WideWindow {
 	if len(ids) == 0 {
 		return nil
 	}
-	var required []*core.Job
 	for _, id := range ids {
 		c.load(ctx, id)
-		if job := c.jobs[id]; job != nil && !job.Deleted {
-			required = append(required, &job.Job)
-		}
 	}
-	if c.jobs[join].RequiresWithin == 0 {
-		return missingWindow(join, required, time.Now())
+	job := &c.jobs[join].Job
+	if job.RequiresWithin > 0 {
+		return wideWindow(job, c.jobs.Upstream(job), time.Now())
 	}
-	return wideWindow(&c.jobs[join].Job, required, time.Now())
+	if missing := c.jobs.MissingWindow(job, time.Now()); missing.Exists() {
+		return &WideWindow{Job: join, Problem: missing.Cause, Remedy: missing.Remedy}
+	}
+	return nil
 }
 
 func (c *Checker) requiredBy(ctx context.Context, id string) []string {

@@ -30,41 +30,6 @@ func wideWindow(join *core.Job, required []*core.Job, now time.Time) *WideWindow
 	return nil
 }
 
-// missingWindow checks a join without a time window. If one required job fires more often than another,
-// it catches up after a failure, so only jobs that fire equally often stay apart.
-func missingWindow(join string, required []*core.Job, now time.Time) *WideWindow {
-	for i, a := range required {
-		for _, b := range required[i+1:] {
-			if !keepPace(a.Schedule, b.Schedule, now) {
-				continue
-			}
-			return &WideWindow{
-				Job:     join,
-				Problem: fmt.Sprintf("it has no time window, so one failure of %s or %s can shift all later pairs", a.ID, b.ID),
-				Remedy:  "set requires_within to just over the time between the fire times that belong together",
-			}
-		}
-	}
-	return nil
-}
-
-// keepPace reports whether both schedules recur, and neither gets more than one fire time ahead.
-func keepPace(a, b core.Schedule, now time.Time) bool {
-	const rounds = 32 // more than a month of a daily job
-	fireA, fireB := a.Next(now), b.Next(now)
-	for range rounds {
-		if fireA.IsZero() || fireB.IsZero() {
-			return false
-		}
-		nextA, nextB := a.Next(fireA), b.Next(fireB)
-		if nextA.Before(fireB) || nextB.Before(fireA) {
-			return false
-		}
-		fireA, fireB = nextA, nextB
-	}
-	return true
-}
-
 // reachesTwo reports whether an upcoming fire time of s has two fire times of other within the window.
 func reachesTwo(s, other core.Schedule, window time.Duration, now time.Time) bool {
 	fire := now
