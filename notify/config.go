@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -23,6 +24,9 @@ type Config struct {
 	// set, each message links to the dashboard page of the affected job.
 	Dashboard string     `yaml:"dashboard"`
 	Receivers []Receiver `yaml:"receivers"`
+
+	// Logger receives the warnings about unsafe settings (see [New]). The default is [slog.Default].
+	Logger *slog.Logger `yaml:"-"`
 }
 
 // A Receiver is a destination for notifications. Exactly one of URL, Mail and Handler must be set.
@@ -99,7 +103,7 @@ func Parse(text []byte, env func(string) (string, bool)) (*Config, error) {
 	return &c, c.check()
 }
 
-// Warnings describes the unsafe settings of a Config that [Parse] has returned.
+// Warnings describes the unsafe settings of a Config that [Parse] has returned. [New] logs them.
 func (c *Config) Warnings() (warnings []string) {
 	for i := range c.Receivers {
 		r := &c.Receivers[i]

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -45,7 +46,8 @@ type Notifier struct {
 }
 
 // New returns a Notifier that keeps its state in the given store. The given scheduler must use the
-// same store. New returns an error if the configuration is invalid.
+// same store. New returns an error if the configuration is invalid, and logs each of
+// [Config.Warnings] to [Config.Logger].
 func New(store core.Store, s *core.Scheduler, config *Config) (*Notifier, error) {
 	n := &Notifier{store: store, s: s, config: *config, client: &http.Client{
 		Timeout: sendTimeout,
@@ -56,6 +58,9 @@ func New(store core.Store, s *core.Scheduler, config *Config) (*Notifier, error)
 	n.config.Receivers = slices.Clone(config.Receivers)
 	if err := n.config.check(); err != nil {
 		return nil, fmt.Errorf("notify: %w", err)
+	}
+	for _, warning := range n.config.Warnings() {
+		cmp.Or(config.Logger, slog.Default()).Warn("unsafe setting in the notification configuration", slog.String("reason", warning))
 	}
 	return n, nil
 }

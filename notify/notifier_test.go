@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -102,7 +103,7 @@ func outcomes(t *testing.T, s *core.Scheduler, kind core.OutcomeKind) int {
 
 func notifier(t *testing.T, store core.Store, s *core.Scheduler, receivers ...Receiver) *Notifier {
 	t.Helper()
-	n, err := New(store, s, &Config{Dashboard: "https://belfry.example.com", Receivers: receivers})
+	n, err := New(store, s, &Config{Dashboard: "https://belfry.example.com", Receivers: receivers, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

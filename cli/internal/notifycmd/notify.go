@@ -3,6 +3,7 @@ package notifycmd
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -57,6 +58,7 @@ func runTest(env *cmdutil.Env, c *cli.Context) error {
 	for _, warning := range config.Warnings() {
 		fmt.Fprintln(env.Stderr, "warning:", warning)
 	}
+	config.Logger = slog.New(slog.DiscardHandler) // a command prints warnings as text instead of log records
 	ctx, cancel := cmdutil.WaitContext(c)
 	defer cancel()
 	var store core.Store

@@ -34,12 +34,10 @@ func (plan *podPlan) registerNotifier(store core.Store, s *core.Scheduler) error
 	if plan.notify == nil {
 		return nil
 	}
+	plan.notify.Logger = plan.options.Logger
 	n, err := notify.New(store, s, plan.notify)
 	if err != nil {
 		return err
-	}
-	for _, warning := range plan.notify.Warnings() {
-		plan.options.Logger.Warn("unsafe setting in the notification file", slog.String("reason", warning))
 	}
 	s.Handle(notify.JobID, n.Run)
 	return nil
