@@ -11,12 +11,17 @@ import (
 	"github.com/belfry-io/belfry/internal/health"
 )
 
-// A backlogScan is the position of a rolling scan over the tasks of a reported backlog. The first
-// notice is routed by the oldest task, and the scan finds the receivers that select only later ones.
+// A backlogScan is the position of a rolling scan over the tasks of a reported backlog, which wait for
+// a pod or keep failing. The first notice is routed by one example, and the scan finds the receivers
+// that select only other tasks.
 type backlogScan struct {
-	At      time.Time `json:"t"`
-	Ready   string    `json:"r,omitempty"` // cursor of the ready tasks
-	Waiting string    `json:"w,omitempty"` // cursor of the tasks in groups
+	At time.Time `json:"t"`
+
+	// These fields hold the cursor for each state of the tasks.
+	Ready    string `json:"r,omitempty"`
+	Waiting  string `json:"w,omitempty"`
+	Retrying string `json:"retrying,omitempty"`
+	Running  string `json:"running,omitempty"`
 
 	Outdated []string                     `json:"o,omitempty"` // the alert's receivers that lack its latest notice
 	Labels   map[string]map[string]string `json:"l,omitempty"` // of the task that was found for each receiver
@@ -33,32 +38,67 @@ func (n *Notifier) scanBacklog(ctx context.Context, m *state, found []summary, x
 	s := slices.MinFunc(found, func(a, b summary) int { return m.Summaries[a.Job].Scan.At.Compare(m.Summaries[b.Job].Scan.At) })
 	alert := m.Summaries[s.Job]
 	alert.Scan.At = x.Now
-	tasks, err := alert.Scan.next(ctx, n.s, core.TaskFilter{Queue: alert.Queue, Handler: s.backlog.Task.Handler})
-	if err != nil {
-		return fmt.Errorf("cannot check the tasks of %s: %w", s.Job, err)
-	}
-	tasks = slices.DeleteFunc(tasks, func(task core.JobStatus) bool {
-		due := health.DueTime(&task)
-		isOverdue := !due.IsZero() && x.Now.Sub(due) > core.OverdueAfter // an urgent task passes the backlog
-		return !isOverdue || task.Labels[LabelNotify] == off || health.TasksName(&task) != s.Job
-	})
-
-	for _, r := range n.uninformed(alert) {
-		i := slices.IndexFunc(tasks, func(task core.JobStatus) bool { return r.matches(subjectOf(&task.Job), task.Labels) })
-		if i < 0 {
-			continue
+	for _, state := range s.taskStates() {
+		tasks, err := alert.Scan.next(ctx, n.s, core.TaskFilter{Queue: alert.Queue, Handler: s.backlog.Task.Handler, State: state})
+		if err != nil {
+			return fmt.Errorf("cannot check the tasks of %s: %w", s.Job, err)
 		}
-		notice := s.Notice
-		notice.routeBy(&tasks[i].Job)
-		notice.receivers = []string{r.Name}
-		notice.Problem = fmt.Sprintf("at least %d due, including %s: %s", s.Tasks, tasks[i].ID, explain.Brief(s.backlog.Cause))
-		n.enqueue(m, []Notice{notice})
-		if alert.Scan.Labels == nil {
-			alert.Scan.Labels = map[string]map[string]string{}
+		for _, r := range n.uninformed(alert) {
+			if notice := s.noticeFor(r, tasks, x); notice != nil {
+				n.enqueue(m, []Notice{*notice})
+				alert.Scan.setLabels(r.Name, notice.Labels)
+			}
 		}
-		alert.Scan.Labels[r.Name] = notice.Labels
 	}
 	return nil
+}
+
+// taskStates returns the states in which the tasks of a backlog can be. A failing task passes through
+// all of them, and can spend most of its time in any one.
+func (s *summary) taskStates() []core.TaskState {
+	if s.backlog.Kind == health.TasksFailing {
+		return []core.TaskState{core.TaskRetrying, core.TaskRunning, core.TaskReady, core.TaskWaiting}
+	}
+	return []core.TaskState{core.TaskReady, core.TaskWaiting}
+}
+
+// noticeFor returns the notice about the first of the tasks that the receiver selects and that has the
+// backlog's problem. It returns nil if there is none.
+func (s *summary) noticeFor(r *Receiver, tasks []core.JobStatus, x *snapshot) *Notice {
+	for i := range tasks {
+		task := &tasks[i]
+		if !r.matches(subjectOf(&task.Job), task.Labels) || task.Labels[LabelNotify] == off || health.TasksName(task) != s.Job {
+			continue
+		}
+		if notice := s.noticeAbout(task, x); notice != nil {
+			notice.routeBy(&task.Job)
+			notice.receivers = []string{r.Name}
+			return notice
+		}
+	}
+	return nil
+}
+
+// noticeAbout returns the backlog's notice with the given task as its example, or nil if that task does
+// not have the problem.
+func (s *summary) noticeAbout(task *core.JobStatus, x *snapshot) *Notice {
+	notice := s.Notice
+	if s.backlog.Kind == health.TasksFailing {
+		p := x.WithFailingExample(*s.backlog, task) // the error of the first example may belong to another team
+		if p == nil {
+			return nil
+		}
+		notice.Problem = explain.Printable(p.Cause)
+		notice.Remedy = p.Remedy
+		notice.Output = endOfOutput(explain.LastFailedAttempt(task))
+		return &notice
+	}
+
+	if due := health.DueTime(task); due.IsZero() || x.Now.Sub(due) <= core.OverdueAfter { // an urgent task passes the backlog
+		return nil
+	}
+	notice.Problem = fmt.Sprintf("at least %d due, including %s: %s", s.Tasks, task.ID, explain.Brief(s.backlog.Cause))
+	return &notice
 }
 
 // uninformed returns the receivers that cover the queue of a reported summary but lack its latest notice.
@@ -73,17 +113,30 @@ func (n *Notifier) uninformed(a *summaryAlert) (found []*Receiver) {
 	return found
 }
 
-// next returns the next due tasks that match the filter. After the last page, it starts again.
-func (at *backlogScan) next(ctx context.Context, s *core.Scheduler, filter core.TaskFilter) ([]core.JobStatus, error) {
-	page := func(state core.TaskState, cursor *string) (tasks []core.JobStatus, err error) {
-		filter.State = state
-		tasks, *cursor, err = s.TaskPage(ctx, core.TaskQuery{TaskFilter: filter, After: *cursor, Limit: core.MaxBatch, Brief: true})
-		return tasks, err
+// next returns the next tasks that match the filter. After the last page of a state, it starts again.
+func (at *backlogScan) next(ctx context.Context, s *core.Scheduler, filter core.TaskFilter) (tasks []core.JobStatus, err error) {
+	cursor := at.cursor(filter.State)
+	tasks, *cursor, err = s.TaskPage(ctx, core.TaskQuery{TaskFilter: filter, After: *cursor, Limit: core.MaxBatch, Brief: true})
+	return tasks, err
+}
+
+// cursor returns the field for one of the states that [summary.taskStates] lists.
+func (at *backlogScan) cursor(state core.TaskState) *string {
+	switch state { //nolint:exhaustive // the scan reads no other states
+	case core.TaskWaiting:
+		return &at.Waiting
+	case core.TaskRetrying:
+		return &at.Retrying
+	case core.TaskRunning:
+		return &at.Running
 	}
-	ready, err := page(core.TaskReady, &at.Ready)
-	if err != nil {
-		return nil, err
+	return &at.Ready
+}
+
+// setLabels records the labels by which the alert has reached a receiver.
+func (at *backlogScan) setLabels(receiver string, labels map[string]string) {
+	if at.Labels == nil {
+		at.Labels = map[string]map[string]string{}
 	}
-	waiting, err := page(core.TaskWaiting, &at.Waiting)
-	return append(ready, waiting...), err
+	at.Labels[receiver] = labels
 }

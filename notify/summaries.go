@@ -19,7 +19,7 @@ type summary struct {
 	Notice // Job holds the name of the summary
 
 	delay   time.Duration   // how long the problem must last before it is reported
-	backlog *health.Problem // set if the summary is about tasks that wait for a pod
+	backlog *health.Problem // set if the summary is about tasks that wait for a pod or are being retried
 }
 
 // A summaryAlert tracks a summary.

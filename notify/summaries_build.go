@@ -20,7 +20,7 @@ func (x *snapshot) taskSummaries() (found []summary) {
 		s := summary{Notice: noticeOfProblem(p), delay: delayOf(p)}
 		s.Tasks, s.Link = p.Count, "tasks"
 		s.routeBy(&p.Task.Job)
-		if (s.Kind == Overdue || s.Kind == Unserved) && !p.BlocksGroup() {
+		if p.Kind == health.TasksFailing || (s.Kind == Overdue || s.Kind == Unserved) && !p.BlocksGroup() {
 			s.backlog = p
 		}
 		if p.Task.Labels[LabelNotify] == off {

@@ -126,6 +126,16 @@ func (c *Cluster) failingTasks() (found []Problem) {
 	return found
 }
 
+// WithFailingExample returns a problem of the kind [TasksFailing] as it appears to the owner of a task,
+// with that task's error and remedy. It returns nil if the task has no failed attempt to show.
+func (c *Cluster) WithFailingExample(p Problem, task *core.JobStatus) *Problem {
+	if c.latestFailure(task) == nil {
+		return nil
+	}
+	c.setFailingExample(&p, task)
+	return &p
+}
+
 // setFailingExample describes a problem of the kind [TasksFailing] by a task that has a latestFailure.
 func (c *Cluster) setFailingExample(p *Problem, task *core.JobStatus) {
 	p.Task = task

@@ -1,0 +1,106 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// teamRig returns a rig with an unfiltered receiver and a receiver for each of three teams.
+func teamRig(t *testing.T, store core.Store, handle func(*core.Scheduler)) *rig {
+	t.Helper()
+	r := &rig{t: t, got: map[string][]Notice{}}
+	r.s = startPod(t, store, func() bool { return true }, handle)
+	r.n = notifier(t, store, r.s,
+		Receiver{URL: "http://all"},
+		Receiver{URL: "http://billing", Prefixes: []string{"billing/"}},
+		Receiver{URL: "http://shop", Prefixes: []string{"shop/"}},
+		Receiver{URL: "http://quiet", Prefixes: []string{"quiet/"}},
+	)
+	r.n.client.Transport = r
+	return r
+}
+
+func (r *rig) enqueueTask(task core.Task) {
+	r.t.Helper()
+	_, err := r.s.Enqueue(r.t.Context(), task)
+	r.must(err)
+}
+
+// checkFor runs the checks of a period at the usual interval.
+func (r *rig) checkFor(d time.Duration) {
+	r.t.Helper()
+	for range d / checkInterval {
+		<-time.After(checkInterval)
+		r.run("")
+	}
+}
+
+// The tasks of the team "shop" fail most often and last, so the problem's example is one of them.
+func TestFailingAttemptsReachEveryTeam(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		billingDelay time.Duration
+		billingHangs bool // the second attempt does not end
+		shopLabels   map[string]string
+	}{
+		"waiting for a retry": {billingDelay: time.Hour},
+		"running again":       {billingDelay: time.Second, billingHangs: true},
+		"muted example":       {billingDelay: time.Hour, shopLabels: map[string]string{LabelNotify: off}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				fixed := make(chan struct{})
+				r := teamRig(t, memory.New(), func(s *core.Scheduler) {
+					s.Handle("mail", func(ctx context.Context, run core.Run) error {
+						if c.billingHangs && run.Job == "mail~billing/1" && run.Attempt > 1 {
+							<-t.Context().Done()
+						}
+						select {
+						case <-fixed:
+							return ctx.Err()
+						default:
+							return errors.New("cannot send " + run.Job)
+						}
+					})
+				})
+				r.enqueueTask(core.Task{ID: "billing/1", Handler: "mail", Retry: core.Retry{Max: 100, Delay: c.billingDelay, Cap: c.billingDelay}})
+				r.enqueueTask(core.Task{ID: "quiet/1", Handler: "mail", At: time.Now().Add(24 * time.Hour)})
+				<-time.After(5 * time.Second)
+				for i := range 5 {
+					retry := core.Retry{Max: 100, Delay: 10 * time.Second, Cap: 10 * time.Second}
+					r.enqueueTask(core.Task{ID: fmt.Sprint("shop/", i), Handler: "mail", Retry: retry, Labels: c.shopLabels})
+				}
+
+				r.checkFor(5 * time.Minute)
+				for _, notice := range r.got["billing"] {
+					text := notice.Problem + notice.Remedy + notice.Output
+					if !strings.Contains(notice.Problem, "cannot send mail~billing/1") || strings.Contains(text, "shop/") {
+						t.Errorf("the notice must describe only the team's own task: %+v", notice)
+					}
+				}
+				want := func(kind string) map[string][]string {
+					notices := []string{"mail~* (queue default) " + kind + " 0"}
+					routed := map[string][]string{"all": notices, "billing": notices, "shop": notices, "quiet": nil}
+					if c.shopLabels != nil {
+						routed["shop"] = nil
+					}
+					return routed
+				}
+				r.wantRouted(want(Failing))
+
+				close(fixed)
+				r.checkFor(2 * time.Minute)
+				r.wantRouted(want(Recovered))
+			})
+		})
+	}
+}
