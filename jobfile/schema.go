@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jsontag"
 	"github.com/belfry-io/belfry/internal/base/spelling"
 )
 
@@ -24,18 +25,14 @@ var jobSchema = schemaOf(reflect.TypeFor[core.Job]())
 
 func schemaOf(t reflect.Type) *schema {
 	s := &schema{types: make(map[string]reflect.Type), subs: make(map[string]*schema)}
-	for f := range t.Fields() {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || name == "" || name == "-" {
-			continue
-		}
-		s.names = append(s.names, name)
-		s.types[name] = f.Type
+	for _, f := range jsontag.Fields(t) {
+		s.names = append(s.names, f.Name)
+		s.types[f.Name] = f.Type
 		if f.Type.Kind() != reflect.Struct {
 			continue
 		}
 		if sub := schemaOf(f.Type); len(sub.names) > 0 {
-			s.subs[name] = sub
+			s.subs[f.Name] = sub
 		}
 	}
 	return s

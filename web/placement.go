@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/strictjson"
+	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
 
 const dryRunParameter = "dry_run"
@@ -46,7 +46,7 @@ func bodyFields(in any) (names []string) {
 	if in == nil {
 		return nil
 	}
-	for _, field := range strictjson.Fields(reflect.TypeOf(in)) {
+	for _, field := range jsontag.Fields(reflect.TypeOf(in)) {
 		names = append(names, field.Name)
 	}
 	return names

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/strictjson"
+	"github.com/belfry-io/belfry/internal/base/jsontag"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -55,7 +55,7 @@ var goTerms = regexp.MustCompile(`\b(u?int\d*|float\d+|bool|struct|plain[A-Z]\w*
 
 // wrongBodies returns bodies that give each field of the struct type t a value of each JSON type.
 func wrongBodies(t reflect.Type) (bodies []string) {
-	for _, field := range strictjson.Fields(t) {
+	for _, field := range jsontag.Fields(t) {
 		values := []string{`true`, `1.5`, `7`, `"?"`, `[[]]`, `{"x": []}`}
 		if field.Type.Kind() == reflect.Struct {
 			values = append(values, wrongBodies(field.Type)...)

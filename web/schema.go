@@ -9,7 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/jobfield"
-	"github.com/belfry-io/belfry/internal/strictjson"
+	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
 
 // schemas holds the OpenAPI schemas of the request and response types, by name.
@@ -70,7 +70,7 @@ func (s schemas) of(t reflect.Type, durations bool) object { //nolint:revive // 
 
 func (s schemas) fields(t reflect.Type, durations bool) object {
 	properties, required := object{}, []string{}
-	for _, field := range strictjson.Fields(t) {
+	for _, field := range jsontag.Fields(t) {
 		schema := s.of(field.Type, durations)
 		if text := fieldDescription(t, field.Name); text != "" {
 			schema["description"] = text

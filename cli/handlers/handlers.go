@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
 
 // These are the names by which jobs refer to the built-in handlers.
@@ -81,11 +82,9 @@ func describeType(t reflect.Type) string {
 
 // fields returns the sorted JSON field names of the struct that v points to.
 func fields(v any) []string {
-	t := reflect.TypeOf(v).Elem()
-	names := make([]string, 0, t.NumField())
-	for field := range t.Fields() {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		names = append(names, name)
+	var names []string
+	for _, field := range jsontag.Fields(reflect.TypeOf(v).Elem()) {
+		names = append(names, field.Name)
 	}
 	slices.Sort(names)
 	return names

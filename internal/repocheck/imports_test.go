@@ -53,6 +53,7 @@ func rules() []rule {
 		why       = "internal/why"
 		jobfield  = "internal/base/jobfield"
 		jobsyntax = "internal/base/jobsyntax"
+		jsontag   = "internal/base/jsontag"
 		membudget = "internal/base/membudget"
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
@@ -74,7 +75,8 @@ func rules() []rule {
 		{dir: "internal/base/fastjson"},
 		{dir: "internal/base/holdscope"},
 		{dir: "internal/base/lanewait"},
-		{dir: jobfield},
+		{dir: jobfield, own: []string{jsontag}},
+		{dir: jsontag},
 		{dir: jobsyntax},
 		{dir: notifykey},
 		{dir: timetext},
@@ -109,12 +111,12 @@ func rules() []rule {
 		// Libraries on top of the engine.
 		{dir: "archive", own: []string{"core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
-		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", textfile, "internal/base/spelling", timetext}, external: []string{yaml}, tests: []string{jobfield}},
-		{dir: "internal/strictjson", own: []string{"core"}},
+		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}, tests: []string{jobfield}},
+		{dir: "internal/strictjson", own: []string{"core", jsontag}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, "internal/strictjson", collector, watch, jobsyntax},
+			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", collector, watch, jobsyntax},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},

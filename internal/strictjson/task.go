@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
 
 // UnknownTaskFields returns the paths of the members of an object that a task does not have. [Decode]
@@ -22,7 +23,7 @@ func unknownFields(data []byte, t reflect.Type, prefix string) (paths []string) 
 	if json.Unmarshal(data, &members) != nil {
 		return nil // Decode reports a value that is not an object
 	}
-	for _, field := range Fields(t) {
+	for _, field := range jsontag.Fields(t) {
 		if field.Type == reflect.TypeFor[core.Retry]() {
 			paths = append(paths, unknownFields(members[field.Name], field.Type, prefix+field.Name+".")...)
 		}

@@ -6,7 +6,10 @@ package jobfield
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
 
 // A Field is one row of the table.
@@ -126,15 +129,15 @@ func (f *Field) Index(t reflect.Type) []int { return indexOf(t, f.Name) }
 
 func indexOf(t reflect.Type, path string) []int {
 	first, rest, nested := strings.Cut(path, ".")
-	for member := range t.Fields() {
-		if name, _, _ := strings.Cut(member.Tag.Get("json"), ","); name != first {
+	for _, member := range jsontag.Fields(t) {
+		if member.Name != first {
 			continue
 		}
 		if !nested {
-			return member.Index
+			return slices.Clone(member.Index)
 		}
 		if inner := indexOf(member.Type, rest); inner != nil {
-			return append([]int{member.Index[0]}, inner...)
+			return slices.Concat(member.Index, inner)
 		}
 	}
 	return nil

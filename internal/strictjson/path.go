@@ -4,28 +4,9 @@ import (
 	"cmp"
 	"reflect"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
-
-// A Field describes how a struct field appears in a request or response body.
-type Field struct {
-	Name     string
-	Type     reflect.Type
-	Optional bool // the tag has omitempty or omitzero
-}
-
-// Fields returns the JSON fields of a struct type, including those of embedded structs. It skips
-// untagged fields, because the API's types name every member in a tag.
-func Fields(t reflect.Type) []Field {
-	var fields []Field
-	for _, field := range reflect.VisibleFields(t) {
-		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
-		inBody := field.IsExported() && name != "" && name != "-"
-		if inBody {
-			fields = append(fields, Field{Name: name, Type: field.Type, Optional: strings.Contains(options, "omit")})
-		}
-	}
-	return fields
-}
 
 // jsonPath follows JSON names and array indexes from the type t. It returns the name of the value
 // that they lead to, such as "days[0].name", and its type. The type is nil if a name is unknown.
@@ -53,7 +34,7 @@ func jsonMember(t reflect.Type, name string) (string, reflect.Type) {
 	case t.Kind() == reflect.Slice, t.Kind() == reflect.Map:
 		return name, t.Elem()
 	case t.Kind() == reflect.Struct:
-		for _, field := range Fields(t) {
+		for _, field := range jsontag.Fields(t) {
 			if strings.EqualFold(field.Name, name) {
 				return field.Name, field.Type
 			}
