@@ -11,6 +11,10 @@ import (
 	"github.com/belfry-io/belfry/internal/health"
 )
 
+// scanRest is the pause between two passes over the tasks in one state. It limits the reads for a
+// receiver that selects none of the tasks, and can delay that receiver's first notice by as much.
+const scanRest = 2 * time.Minute
+
 // A backlogScan is the position of a rolling scan over the tasks of a reported backlog, which wait for
 // a pod or keep failing. The first notice is routed by one example, and the scan finds the receivers
 // that select only other tasks.
@@ -23,6 +27,10 @@ type backlogScan struct {
 	Retrying string `json:"retrying,omitempty"`
 	Running  string `json:"running,omitempty"`
 
+	// Ended holds the end of the latest pass over each state. The states rest separately, so that a long
+	// pass over one state does not delay the next pass over another.
+	Ended map[core.TaskState]time.Time `json:"ended,omitempty"`
+
 	Outdated []string                     `json:"o,omitempty"` // the alert's receivers that lack its latest notice
 	Labels   map[string]map[string]string `json:"l,omitempty"` // of the task that was found for each receiver
 }
@@ -30,7 +38,11 @@ type backlogScan struct {
 // scanBacklog continues the scan that has waited longest, and notifies the receivers that it finds.
 func (n *Notifier) scanBacklog(ctx context.Context, m *state, found []summary, x *snapshot) error {
 	found = slices.DeleteFunc(slices.Clone(found), func(s summary) bool {
-		return s.backlog == nil || x.freezes(s.Kind, s.about.queue) || len(n.uninformed(m.Summaries[s.Job])) == 0
+		if s.backlog == nil || x.freezes(s.Kind, s.about.queue) {
+			return true
+		}
+		alert := m.Summaries[s.Job]
+		return len(n.uninformed(alert)) == 0 || len(alert.Scan.dueStates(&s, x.Now)) == 0
 	})
 	if len(found) == 0 {
 		return nil
@@ -38,7 +50,7 @@ func (n *Notifier) scanBacklog(ctx context.Context, m *state, found []summary, x
 	s := slices.MinFunc(found, func(a, b summary) int { return m.Summaries[a.Job].Scan.At.Compare(m.Summaries[b.Job].Scan.At) })
 	alert := m.Summaries[s.Job]
 	alert.Scan.At = x.Now
-	for _, state := range s.taskStates() {
+	for _, state := range alert.Scan.dueStates(&s, x.Now) {
 		tasks, err := alert.Scan.next(ctx, n.s, core.TaskFilter{Queue: alert.Queue, Handler: s.backlog.Task.Handler, State: state})
 		if err != nil {
 			return fmt.Errorf("cannot check the tasks of %s: %w", s.Job, err)
@@ -113,11 +125,30 @@ func (n *Notifier) uninformed(a *summaryAlert) (found []*Receiver) {
 	return found
 }
 
-// next returns the next tasks that match the filter. After the last page of a state, it starts again.
+// dueStates returns the states of the backlog's tasks in which the scan is not resting. The jitter of the
+// checks must not extend a rest by a whole check.
+func (at *backlogScan) dueStates(s *summary, now time.Time) []core.TaskState {
+	return slices.DeleteFunc(s.taskStates(), func(state core.TaskState) bool {
+		return now.Sub(at.Ended[state]).Abs() < scanRest-checkInterval/2
+	})
+}
+
+// next returns the next tasks that match the filter. After the last page of a state, it starts the rest.
 func (at *backlogScan) next(ctx context.Context, s *core.Scheduler, filter core.TaskFilter) (tasks []core.JobStatus, err error) {
 	cursor := at.cursor(filter.State)
 	tasks, *cursor, err = s.TaskPage(ctx, core.TaskQuery{TaskFilter: filter, After: *cursor, Limit: core.MaxBatch, Brief: true})
+	if err == nil && *cursor == "" {
+		if at.Ended == nil {
+			at.Ended = map[core.TaskState]time.Time{}
+		}
+		at.Ended[filter.State] = at.At
+	}
 	return tasks, err
+}
+
+// restart begins a new pass for a new notice. The given receivers have only an earlier notice.
+func (at *backlogScan) restart(receivers []string) {
+	*at = backlogScan{At: at.At, Outdated: slices.Clone(receivers), Labels: at.Labels}
 }
 
 // cursor returns the field for one of the states that [summary.taskStates] lists.

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -102,5 +105,69 @@ func TestFailingAttemptsReachEveryTeam(t *testing.T) {
 				r.wantRouted(want(Recovered))
 			})
 		})
+	}
+}
+
+// A watchedStore counts the reads of the task with the ID "shop/watched".
+type watchedStore struct {
+	*memory.Store
+
+	reads atomic.Int32
+}
+
+func (s *watchedStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	if slices.ContainsFunc(q.Keys, func(key string) bool { return strings.HasSuffix(key, "~shop/watched") }) {
+		s.reads.Add(1)
+	}
+	return s.Store.Get(ctx, q)
+}
+
+func TestBacklogScanRestsAfterAPass(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		store := &watchedStore{Store: memory.New()}
+		r := teamRig(t, store, nil)
+		r.enqueueTask(core.Task{ID: "shop/oldest", Handler: "mail", Queue: "idle"})
+		<-time.After(time.Second)
+		r.enqueueTask(core.Task{ID: "shop/watched", Handler: "mail", Queue: "idle"})
+		r.checkFor(2 * gracePeriod)
+		r.wantRouted(map[string][]string{"shop": {"mail~* (queue idle) unserved 2"}, "billing": nil})
+
+		store.reads.Store(0)
+		r.checkFor(10 * time.Minute)
+		if reads := store.reads.Load(); reads != 5 {
+			t.Errorf("the task was read %d times in ten minutes, want 5", reads)
+		}
+
+		r.enqueueTask(core.Task{ID: "billing/1", Handler: "mail", Queue: "idle"})
+		r.checkFor(2*time.Minute + checkInterval)
+		r.wantRouted(map[string][]string{"shop": nil, "billing": {"mail~* (queue idle) unserved 3"}})
+	})
+}
+
+// The pass over a large backlog can take hours, and must not hide the tasks in another state for that long.
+func TestEachStateOfAScanRestsByItself(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	failing := &summary{backlog: &health.Problem{Kind: health.TasksFailing}}
+	scan := backlogScan{Ready: "cursor", Ended: map[core.TaskState]time.Time{
+		core.TaskRetrying: now.Add(-scanRest),
+		core.TaskRunning:  now.Add(time.Hour), // the clock has stepped back
+		core.TaskWaiting:  now.Add(-checkInterval),
+	}}
+	want := []core.TaskState{core.TaskRetrying, core.TaskRunning, core.TaskReady}
+	if got := scan.dueStates(failing, now); !slices.Equal(got, want) {
+		t.Errorf("the scan reads the states %v, want %v", got, want)
+	}
+}
+
+func TestNewNoticeRestartsTheScan(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	alert := &summaryAlert{Kinds: []string{Overdue}, Scan: backlogScan{Ready: "cursor", Ended: map[core.TaskState]time.Time{core.TaskWaiting: now}}}
+	unserved := &summary{Notice: Notice{Kind: Unserved}, backlog: &health.Problem{Kind: health.TasksUnserved}}
+	alert.update(unserved, now)
+	if got := alert.Scan.dueStates(unserved, now); len(got) != 2 || alert.Scan.Ready != "" {
+		t.Errorf("the scan reads the states %v from %q, want both from the start", got, alert.Scan.Ready)
 	}
 }

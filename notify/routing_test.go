@@ -177,6 +177,7 @@ func TestBacklogReachesTheReceiversOfItsLaterTasks(t *testing.T) {
 		unserved := []string{"mail~* (queue idle) unserved 1002"}
 		r.wantRouted(map[string][]string{"all": unserved, "billing": unserved, "shop": unserved, "muted": nil})
 
+		<-time.After(scanRest)
 		enqueue(core.Task{ID: "muted/fresh"}) // it lacks the label, but has not waited
 		for range 3 {
 			r.wantRouted(map[string][]string{"all": nil, "muted": nil})

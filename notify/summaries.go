@@ -100,7 +100,7 @@ func (a *summaryAlert) update(s *summary, now time.Time) bool {
 	if !known {
 		a.Kinds = append(a.Kinds, s.Kind)
 	}
-	a.Scan.Outdated = slices.Clone(a.Receivers)
+	a.Scan.restart(a.Receivers)
 	a.Minor = minor
 	a.Tasks = s.Tasks
 	a.Labels = s.Labels
