@@ -32,11 +32,6 @@ const (
 	defaultSkew   = 10 * time.Millisecond
 	defaultSettle = 2 * time.Second
 	defaultWindow = time.Second
-
-	// triggersPerPod is the minimum number of triggers per pod at which an idle pod is a violation.
-	// With fewer triggers, a pod may be idle by chance. A fair scheduler leaves a pod idle in 15%
-	// of test runs with 30 triggers on 8 pods, but in less than 1% with 7 triggers per pod.
-	triggersPerPod = 7
 )
 
 func (o *Options) withDefaults() Options {

@@ -1,7 +1,6 @@
 package evidence
 
 import (
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -11,7 +10,7 @@ import (
 
 func TestCleanEvidencePasses(t *testing.T) {
 	rep := checkOf(t, cleanRecords(), cleanRun())
-	if !rep.OK() || rep.Executions != 30 || rep.Low != 30 || rep.High != 30 || rep.Sessions != 4 || !rep.SpreadRequired {
+	if !rep.OK() || rep.Executions != 30 || rep.Low != 30 || rep.High != 30 || rep.Sessions != 4 || rep.SpreadRequired {
 		t.Errorf("clean evidence: %+v", rep)
 	}
 }
@@ -141,14 +140,6 @@ func TestEachCheckFails(t *testing.T) {
 			e.Job = "stranger"
 			return append(all, e)
 		}, []CheckName{CheckUnexpected}},
-		{"a pod too few", func(all []Execution, _ *Run) []Execution {
-			for i := range all {
-				if all[i].Pod == "scheduler-3" {
-					all[i].Pod, all[i].Session = "scheduler-2", "s-scheduler-2"
-				}
-			}
-			return all
-		}, []CheckName{CheckSpread}},
 		{"nothing was due", func(_ []Execution, run *Run) []Execution {
 			for i := range run.Jobs {
 				run.Jobs[i].From = run.Jobs[i].From.Add(time.Hour)
@@ -281,42 +272,6 @@ func TestLongLineDoesNotHideTheNext(t *testing.T) {
 	dir := writeAll(t, all[1:], cleanRun())
 	appendTo(t, leaderFile(dir), strings.Repeat("x", 3*maxReadLine)+"\n"+asLine(t, all[0])+"\n")
 	expectOnly(t, Check(readAll(t, dir), after, nil), CheckReadable)
-}
-
-func TestIdlePod(t *testing.T) {
-	run := cleanRun()
-	run.Pods = 0
-	for _, c := range []struct {
-		opened time.Time
-		pods   int // number of pods that executed something
-		fails  bool
-	}{
-		{base.Add(-3 * time.Second), 3, true},
-		{base.Add(-3 * time.Second), 4, false}, // 30 triggers on 5 pods is fewer than 7 per pod
-		{base.Add(20 * time.Second), 3, false}, // the pod was present for only the last five triggers
-		{base.Add(time.Hour), 3, false},        // the pod started after the test run
-	} {
-		t.Run(fmt.Sprintf("%v %d", c.opened.Sub(base), c.pods), func(t *testing.T) {
-			all := cleanRecords()
-			for i := range all {
-				pod := fmt.Sprintf("p%d", i%c.pods)
-				all[i].Pod, all[i].Session = pod, "s-"+pod
-			}
-			dir := writeAll(t, all, run)
-			writeSession(t, dir, Session{Pod: "idle", Session: "s9", Opened: c.opened})
-			rep := Check(readAll(t, dir), after, nil)
-			if !c.fails {
-				if !rep.OK() {
-					t.Errorf("refused: %v", rep.Violations)
-				}
-				return
-			}
-			expectOnly(t, rep, CheckSpread)
-			if !strings.Contains(textOf(t, rep), "  idle: 0 times\n") {
-				t.Errorf("the idle pod is not listed:\n%s", textOf(t, rep))
-			}
-		})
-	}
 }
 
 // TestDuringTheRun verifies that only fire times older than two seconds are required while a test

@@ -2,7 +2,6 @@ package evidence
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -110,36 +109,5 @@ func (rep *Report) checkPods(run *Run, sessions []Session, records []Record, idl
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		rep.Pods = append(rep.Pods, *names[name])
 	}
-	rep.checkSpread(run)
-}
-
-// checkSpread reports a pod that executed nothing although enough triggers became due after it
-// started.
-func (rep *Report) checkSpread(run *Run) {
-	enough := triggersPerPod * max(rep.PodCount, run.Pods)
-	rep.SpreadRequired = rep.Low >= enough
-	if !rep.SpreadRequired {
-		return
-	}
-	for _, f := range rep.Idle {
-		if n := rep.dueAfter(run, f.Opened); n >= enough {
-			rep.violate(Violation{Check: CheckSpread, Files: []string{f.File}, Detail: fmt.Sprintf("the pod of %s was there from %s, while %d triggers came, and executed none", f.File, stamp(f.Opened), n)})
-		}
-	}
-	if run.Pods > rep.PodCount {
-		rep.violate(Violation{Check: CheckSpread, Detail: fmt.Sprintf("%d of %d pods executed anything", rep.PodCount-len(rep.Idle), run.Pods)})
-	}
-}
-
-// dueAfter counts the due fire times after t across all jobs of the test run.
-func (rep *Report) dueAfter(run *Run, t time.Time) int {
-	n := 0
-	for _, j := range run.Jobs {
-		p, err := makePlan(j, nil, nil, rep.Now, rep.Settle)
-		if err != nil {
-			continue // checkJobs has already reported the error
-		}
-		n += max(0, p.due-p.until(t))
-	}
-	return n
+	rep.checkSpread(run, records)
 }

@@ -27,7 +27,7 @@ type Report struct {
 	Sessions int         `json:"sessions"`  // announced or active sessions; one pod can have several
 
 	Idle           []IdleFile `json:"idle,omitempty"`  // pods that executed nothing
-	SpreadRequired bool       `json:"spread_required"` // there were at least 7 triggers per pod
+	SpreadRequired bool       `json:"spread_required"` // there were too many triggers for a pod to be idle by chance
 
 	Accounted  []Account    `json:"accounted,omitempty"` // unexecuted fire times that a pod explained; not violations
 	Lateness   Lateness     `json:"lateness"`

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend"
+	"github.com/belfry-io/belfry/backend/memory"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
+)
+
+// A starvingStore hides all due jobs from its pod, whose session stays alive.
+type starvingStore struct{ core.Store }
+
+func (starvingStore) Due(context.Context, core.DueQuery) ([]core.Record, error) { return nil, nil }
+
+// testSpread runs a workload in simulated time, on healthy pods and with the second connection to
+// the store starved. The workload runs its commands with belfry, and the last one must print a report.
+func testSpread(t *testing.T, workload func(belfry func(command string), dir string)) {
+	t.Helper()
+	for name, c := range map[string]struct {
+		starved int64 // the number of the connection, or 0
+		code    int
+		want    string
+	}{
+		"healthy": {0, ExitOK, "PASS: Every pod took part (4)"},
+		"starved": {2, ExitFailed, "FAIL: Pods that took no part (1)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				store := memory.New()
+				var connections, code atomic.Int64
+				open := func(context.Context, string) (core.Store, error) {
+					if connections.Add(1) == c.starved {
+						return starvingStore{store.Connect()}, nil
+					}
+					return store.Connect(), nil
+				}
+				var out syncBuffer
+				config := Config{Backends: backend.Openers{"test": open}, Stdout: &out, Stderr: &out}
+				workload(func(command string) { code.Store(int64(Main(t.Context(), strings.Fields(command), config))) }, t.TempDir())
+				if text := out.String(); int(code.Load()) != c.code || !strings.Contains(text, c.want) || !strings.Contains(text, "No trigger missing (72 due)") {
+					t.Errorf("exit code %d, want %d and %q:\n%s", code.Load(), c.code, c.want, text)
+				}
+			})
+		})
+	}
+}
+
+// TestDemoJudgesSpread checks that the default demo has enough triggers to detect a starved pod.
+func TestDemoJudgesSpread(t *testing.T) {
+	t.Parallel()
+	testSpread(t, func(belfry func(string), dir string) {
+		belfry("demo --backend test://demo --http= --evidence " + dir)
+	})
+}
+
+// TestFourPodJobsJudgeSpread checks the same for the jobs of compose/test.sh.
+func TestFourPodJobsJudgeSpread(t *testing.T) {
+	t.Parallel()
+	testSpread(t, func(belfry func(string), dir string) {
+		var pods sync.WaitGroup
+		for i, flags := range []string{"", "", "", "--leader --jobs-file ../compose/jobs.yaml"} {
+			pods.Go(func() {
+				belfry(fmt.Sprintf("pod --backend test://pods --name pod-%d --evidence %s --for 30s --settle 10s %s", i, dir, flags))
+			})
+			time.Sleep(100 * time.Millisecond) // the pods connect in order
+		}
+		pods.Wait()
+		belfry("analyze " + dir)
+	})
+}
