@@ -55,7 +55,7 @@ const maxUnknownFields = 100
 // decodeTask decodes a task and applies [Options.CheckJob] to it.
 func (q *request) decodeTask(data []byte, t *core.Task) error {
 	var errs []error
-	unknown := strictjson.UnknownTaskFields(data)
+	unknown := strictjson.UnknownTaskFields(strictjson.Members(data))
 	for _, path := range unknown[:min(len(unknown), maxUnknownFields)] {
 		errs = append(errs, strictjson.UnknownField(path))
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 
@@ -12,27 +11,35 @@ import (
 	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
 
-// UnknownTaskFields returns the paths of the members of an object that a task does not have. [Decode]
-// misses them, because a task has its own UnmarshalJSON method.
-func UnknownTaskFields(data []byte) []string {
-	return unknownFields(data, reflect.TypeFor[core.Task](), "")
+// Members returns the members of a JSON object, or nil for any other value.
+func Members(value json.RawMessage) (members map[string]json.RawMessage) {
+	if value == nil || json.Unmarshal(value, &members) != nil {
+		return nil
+	}
+	return members
 }
 
-func unknownFields(data []byte, t reflect.Type, prefix string) (paths []string) {
-	var members map[string]json.RawMessage
-	if json.Unmarshal(data, &members) != nil {
-		return nil // Decode reports a value that is not an object
-	}
-	for _, field := range jsontag.Fields(t) {
+// UnknownTaskFields returns the paths of the members that a task does not have. [Decode] misses them,
+// because a task has its own UnmarshalJSON method.
+func UnknownTaskFields(members map[string]json.RawMessage) []string {
+	return unknownFields(members, reflect.TypeFor[core.Task](), "")
+}
+
+func unknownFields(members map[string]json.RawMessage, t reflect.Type, prefix string) (paths []string) {
+	fields := jsontag.Fields(t)
+	for _, field := range fields {
 		if field.Type == reflect.TypeFor[core.Retry]() {
-			paths = append(paths, unknownFields(members[field.Name], field.Type, prefix+field.Name+".")...)
+			paths = append(paths, unknownFields(Members(members[field.Name]), field.Type, prefix+field.Name+".")...)
 		}
-		delete(members, field.Name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		paths = append(paths, prefix+name)
+	var unknown []string
+	for name := range members {
+		if !slices.ContainsFunc(fields, func(field jsontag.Field) bool { return field.Name == name }) {
+			unknown = append(unknown, prefix+name)
+		}
 	}
-	return paths
+	slices.Sort(unknown)
+	return append(paths, unknown...)
 }
 
 // TaskWarning returns a warning if the task that was decoded from data has an explicit retry.max of 0,

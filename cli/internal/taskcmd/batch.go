@@ -91,7 +91,7 @@ func (b *batchSender) sendFile(ctx context.Context, file *taskFile, in io.Reader
 		}
 		b.pending = append(b.pending, t.task)
 		b.lines = append(b.lines, t.line)
-		b.bytes += t.size
+		b.bytes += len(t.text)
 		if len(b.pending) < rpc.MaxEnqueue && b.bytes < maxPendingBytes {
 			continue
 		}

@@ -62,28 +62,20 @@ func merge(defaults, members map[string]json.RawMessage) map[string]any {
 		}
 	}
 	for _, name := range []string{"retry", "labels"} {
-		if object := membersOf(members[name]); object != nil {
-			merged[name] = merge(membersOf(defaults[name]), object)
+		if object := strictjson.Members(members[name]); object != nil {
+			merged[name] = merge(strictjson.Members(defaults[name]), object)
 		}
 	}
 	return merged
 }
 
-// membersOf returns the members of an object, or nil for any other value.
-func membersOf(value json.RawMessage) (members map[string]json.RawMessage) {
-	if value == nil || json.Unmarshal(value, &members) != nil {
-		return nil
-	}
-	return members
-}
-
 // decodeTask decodes and checks one task.
 func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ error) {
-	members := membersOf(value)
+	members := strictjson.Members(value)
 	if members == nil {
 		return task, errors.New("the value is not an object; " + objectRemedy)
 	}
-	if err := checkNames(value); err != nil {
+	if err := checkNames(members); err != nil {
 		return task, err
 	}
 	if string(members["id"]) == `""` { // an empty variable must not silently disable deduplication
@@ -137,8 +129,8 @@ func checkPayload(task *core.Task) error {
 }
 
 // checkNames rejects a member that is not a field of a task.
-func checkNames(value json.RawMessage) error {
-	unknown := strictjson.UnknownTaskFields(value)
+func checkNames(members map[string]json.RawMessage) error {
+	unknown := strictjson.UnknownTaskFields(members)
 	if len(unknown) == 0 {
 		return nil
 	}

@@ -18,15 +18,15 @@ const maxTaskFile = 256 << 20
 type taskFile struct {
 	name     string
 	defaults *taskDefaults
-	warning  string // for the first line that has one
+	warning  string // set by check, for the first line that has one
 }
 
 // A taskLine is one task of a file, or the reason why it is malformed.
 type taskLine struct {
 	task core.Task
 	err  error
-	line int // the line on which the task starts
-	size int // bytes in the file
+	line int    // the line on which the task starts
+	text []byte // the task as written in the file
 }
 
 // tasks iterates over the tasks in the input. It ends after a syntax error, and yields an error only
@@ -47,10 +47,7 @@ func (f *taskFile) tasks(in io.Reader) iter.Seq2[taskLine, error] {
 				return
 			}
 			task, err := f.defaults.decodeTask(value)
-			if warning := strictjson.TaskWarning(value, &task); warning != "" && f.warning == "" {
-				f.warning = fmt.Sprintf("%s, line %d: %s", f.name, line, warning)
-			}
-			if !yield(taskLine{task: task, err: err, line: line, size: len(value)}, nil) {
+			if !yield(taskLine{task: task, err: err, line: line, text: value}, nil) {
 				return
 			}
 		}
@@ -67,9 +64,20 @@ func (f *taskFile) check(in io.Reader) (count int, _ error) {
 		if t.err != nil {
 			malformed.add(t.line, t.err)
 		}
+		f.noteWarning(&t)
 		count++
 	}
 	return count, malformed.err()
+}
+
+// noteWarning keeps the warning of a line, unless an earlier line had a warning.
+func (f *taskFile) noteWarning(t *taskLine) {
+	if f.warning != "" {
+		return
+	}
+	if warning := strictjson.TaskWarning(t.text, &t.task); warning != "" {
+		f.warning = fmt.Sprintf("%s, line %d: %s", f.name, t.line, warning)
+	}
 }
 
 // maxLineErrors is the number of lines whose errors a command reports.
