@@ -50,11 +50,13 @@ const (
 	Tasks
 )
 
-// Nothing is the value of [Field.Needs] for a field that hides a definition from no version.
+// Nothing is a value of [Field.Needs]. It means that pods of every version may run a job that sets
+// the field.
 const Nothing = "-"
 
-// An Inheritance tells whether a run with a custom payload (core.Scheduler.RunWith) takes a field
-// from its job. It takes the fields that decide how and where a job runs, but not when.
+// An Inheritance specifies whether a run copies a field from its job. It applies to runs with a
+// custom payload (core.Scheduler.RunWith). Such a run copies the fields that decide how and where
+// the job runs, but not the fields that decide when.
 type Inheritance int
 
 // The zero value is invalid, so that each row has to decide.
