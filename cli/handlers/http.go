@@ -41,6 +41,7 @@ type HTTPPayload struct {
 	// Secrets maps each secret's name to the environment variable or file from which the pod reads
 	// the secret. Examples are {"token": "env:API_TOKEN"} and {"token": "file:/run/secrets/api"}.
 	// To use the secret named "token", write "${token}" in the URL, Headers or Body field.
+	// A secret in the URL is not escaped, and the run fails if it would change the URL's structure.
 	Secrets map[string]string `json:"secrets,omitempty"`
 
 	// FollowRedirects controls whether redirects are followed. If it is false, a redirect is the
@@ -115,13 +116,18 @@ func (h *HTTP) Run(ctx context.Context, run core.Run) error {
 		return err
 	}
 	forms := secrets.forms()
-	return redactError(h.send(ctx, run, &p, secrets, newRedactor(run.Output(), forms)), forms)
+	err = h.send(ctx, run, &p, secrets, newRedactor(run.Output(), forms))
+	return redactError(err, slices.Concat(forms, secrets.urlForms(p.URL)))
 }
 
 // fill substitutes secrets into the URL, the headers and the body. Afterwards, Body holds the body
 // to send, even if that is literal.
 func (p *HTTPPayload) fill(secrets *runSecrets) error {
-	p.URL, p.Headers, p.Body = secrets.fill(p.URL), secrets.fillAll(p.Headers), secrets.fillJSON(p.Body)
+	address, err := secrets.fillURL(p.URL)
+	if err != nil {
+		return err
+	}
+	p.URL, p.Headers, p.Body = address, secrets.fillAll(p.Headers), secrets.fillJSON(p.Body)
 	if isGiven(p.LiteralBody) {
 		if isGiven(p.Body) {
 			return payloadError("literal_body", "the payload also has a body", "remove one of the two fields")
@@ -204,7 +210,11 @@ func (h *HTTP) limit(run core.Run, p *HTTPPayload) (time.Duration, error) {
 func (h *HTTP) request(ctx context.Context, run core.Run, p *HTTPPayload) (*http.Request, error) {
 	target, err := url.Parse(p.URL)
 	if err != nil || target.Host == "" || target.Scheme != "http" && target.Scheme != "https" {
-		return nil, payloadError("url", "the value is not an absolute http or https URL", "use a URL such as https://example.com/path")
+		remedy := "use a URL such as https://example.com/path"
+		if err != nil && len(p.Secrets) > 0 {
+			remedy += ", and percent-encode the special characters of any secret that is a part of it"
+		}
+		return nil, payloadError("url", "the value is not an absolute http or https URL", remedy)
 	}
 	if slices.ContainsFunc(p.ExpectStatus, func(code int) bool { return code < 200 || code > 599 }) {
 		return nil, payloadError("expect_status", "the list has an invalid status code", "use codes from 200 to 599")

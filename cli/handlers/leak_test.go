@@ -86,7 +86,7 @@ func TestHTTPRedirects(t *testing.T) {
 func TestSecretURLIsMasked(t *testing.T) {
 	t.Parallel()
 	url := serve(t, func(w http.ResponseWriter, r *http.Request) { http.Error(w, r.URL.Path, http.StatusNotFound) })
-	for _, c := range [][2]string{{"${s}", url + "/dummy?a=1"}, {"${s}", url + "/dummy é"}, {url + "/${s}", "a b/dummy#c"}} {
+	for _, c := range [][2]string{{"${s}", url + "/dummy?a=1"}, {"${s}", url + "/dummy é"}, {url + "/${s}", "a b/dummy?c"}} {
 		o := requestWith(t, c[1], `{"url":"`+c[0]+`",`+namesDummy+`}`)
 		if !strings.Contains(o.Error, "404") || strings.Contains(o.Error+o.Output, "dummy") {
 			t.Errorf("%q: output %q, error %q", c, o.Output, o.Error)

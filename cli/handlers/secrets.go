@@ -139,7 +139,8 @@ func (s *Secrets) readSource(field, source string) (string, error) {
 type runSecrets struct {
 	values    map[string]string
 	used      map[string]bool
-	inherited []string // values of allowed variables; masked even if the payload does not use them
+	inherited []string    // values of allowed variables; masked even if the payload does not use them
+	inURL     []urlSecret // set by fillURL
 }
 
 // fill replaces each ${name} in text with the value of that secret. It leaves other ${...}
@@ -180,21 +181,40 @@ func escapeJSON(text string) string {
 
 func (k *runSecrets) replace(text string, form func(string) string) string {
 	var b strings.Builder
+	for _, p := range k.split(text) {
+		if p.secret == "" {
+			b.WriteString(p.text)
+		} else {
+			b.WriteString(form(p.text))
+		}
+	}
+	return b.String()
+}
+
+// A piece is either literal text of a field or the value of a secret that the field refers to.
+type piece struct {
+	text   string
+	secret string // the secret's name; empty for literal text
+}
+
+// split divides text at its references to secrets, and marks those secrets as used.
+func (k *runSecrets) split(text string) []piece {
+	var pieces []piece
 	for {
 		before, after, found := strings.Cut(text, "${")
-		b.WriteString(before)
+		pieces = append(pieces, piece{text: before})
 		if !found {
-			return b.String()
+			return pieces
 		}
 		name, rest, closed := strings.Cut(after, "}")
 		value, ok := k.values[name]
 		if !closed || !ok {
-			b.WriteString("${")
+			pieces = append(pieces, piece{text: "${"})
 			text = after
 			continue
 		}
 		k.used[name] = true
-		b.WriteString(form(value))
+		pieces = append(pieces, piece{text: value, secret: name})
 		text = rest
 	}
 }
@@ -212,7 +232,7 @@ func (k *runSecrets) unused(places string) error {
 
 // forms returns the strings to mask in the run's output and error.
 func (k *runSecrets) forms() []string {
-	return maskedForms(slices.AppendSeq(slices.Clone(k.inherited), maps.Values(k.values)))
+	return maskedForms(slices.AppendSeq(slices.Concat(k.inherited, k.schemelessURLs()), maps.Values(k.values)))
 }
 
 // appearIn reports whether text, a field after substitution, contains one of the payload's secrets.
