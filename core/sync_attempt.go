@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/internal/base/prunetext"
 )
 
 // errOvertaken means that the generation of a set's record changed during an attempt.
@@ -228,8 +229,7 @@ func (a *syncAttempt) warnOfLostPauses(ctx context.Context, ids []string) {
 	if len(ids) == 0 || a.declaration.opts.KeepRemoved {
 		return
 	}
-	cmp.Or(a.scheduler.opts.Logger, slog.Default()).WarnContext(ctx,
-		"deleting paused jobs that are no longer declared; a rollback would recreate them unpaused, so pause them again after a rollback",
+	cmp.Or(a.scheduler.opts.Logger, slog.Default()).WarnContext(ctx, prunetext.LostPauses,
 		slog.String("set", a.name), slog.Int("jobs", len(ids)), slog.Any("ids", loggedIDs(ids)))
 }
 

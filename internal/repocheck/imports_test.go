@@ -67,7 +67,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", notifykey, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", notifykey, "internal/base/prunetext", timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -79,6 +79,7 @@ func rules() []rule {
 		{dir: jsontag},
 		{dir: jobsyntax},
 		{dir: notifykey},
+		{dir: "internal/base/prunetext"},
 		{dir: timetext},
 		{dir: topic},
 		{dir: watchgap},
@@ -128,7 +129,7 @@ func rules() []rule {
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
-		{dir: "cli/handlers", own: []string{"core", "evidence", termtext, textfile}, external: []string{otel, "mvdan.cc/sh/v3"}, tests: []string{"belfrytest"}},
+		{dir: "cli/handlers", own: []string{"core", jsontag, "evidence", termtext, textfile}, external: []string{otel, "mvdan.cc/sh/v3"}, tests: []string{"belfrytest"}},
 		{
 			dir: "cli/internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobsync"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/prunetext"
 	"github.com/belfry-io/belfry/internal/joblinks"
 	"github.com/belfry-io/belfry/jobfile"
 )
@@ -124,13 +125,21 @@ func printWarnings(w io.Writer, warnings []string) {
 	}
 }
 
-// findRemoved adds the jobs that were removed from the file to removed. It asks for confirmation if
-// --prune will delete them.
+// findRemoved adds the jobs that were removed from the file to removed. With --prune, it warns about
+// those that are paused, and asks for confirmation before they are deleted.
 func findRemoved(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, file *jobsync.Stream, removed *cmdutil.IDList) error {
 	progress := env.NewProgress("scanned", 0)
-	err := file.RemovedJobs(ctx, s, removed, func() { progress.Add(1) })
-	if progress.Clear(); err != nil || removed.Len == 0 || !c.Bool("prune") || c.Bool("dry-run") || c.Bool("yes") {
+	var paused cmdutil.IDList
+	defer paused.Close()
+	err := file.RemovedJobs(ctx, s, removed, &paused, func() { progress.Add(1) })
+	if progress.Clear(); err != nil || removed.Len == 0 || !c.Bool("prune") {
 		return err
+	}
+	if paused.Len > 0 {
+		fmt.Fprintf(env.Stderr, "warning: %s: %s\n", &paused, prunetext.LostPauses)
+	}
+	if c.Bool("dry-run") || c.Bool("yes") {
+		return nil
 	}
 	question := fmt.Sprintf("%s no longer contains %s: %s. Delete %s?", cmdutil.DisplayName(c.Args().First()), output.Plural(removed.Len, "job"), removed, pronoun(removed.Len))
 	return env.Confirm(ctx, question, "preview with --dry-run, then add --yes")

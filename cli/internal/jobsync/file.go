@@ -168,29 +168,29 @@ func (f *File) RemovedJobs(ctx context.Context, s client.JobReader, progressed f
 	for i := range f.Jobs {
 		has[f.Jobs[i].ID] = true
 	}
-	for id, err := range jobsFrom(ctx, s, f.Source, progressed) {
+	for job, err := range jobsFrom(ctx, s, f.Source, progressed) {
 		switch {
 		case err != nil:
 			return nil, 0, err
-		case has[id]:
+		case has[job.ID]:
 			kept++
 		default:
-			removed = append(removed, id)
+			removed = append(removed, job.ID)
 		}
 	}
 	return removed, kept, nil
 }
 
-// jobsFrom returns an iterator over the IDs of the stored jobs that came from source. It calls
+// jobsFrom returns an iterator over the stored jobs that came from source. It calls
 // progressed for every stored job.
-func jobsFrom(ctx context.Context, s client.JobReader, source string, progressed func()) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
+func jobsFrom(ctx context.Context, s client.JobReader, source string, progressed func()) iter.Seq2[core.JobStatus, error] {
+	return func(yield func(core.JobStatus, error) bool) {
 		if source == "" {
 			return
 		}
 		for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
 			progressed()
-			if (err != nil || job.Source != nil && job.Source.Name == source) && !yield(job.ID, err) {
+			if (err != nil || job.Source != nil && job.Source.Name == source) && !yield(job, err) {
 				return
 			}
 		}

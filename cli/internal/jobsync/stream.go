@@ -161,15 +161,24 @@ func (f *Stream) fileOf(page *jobfile.File) *File {
 	return file
 }
 
-// RemovedJobs adds to ids the stored jobs that came from this file but have been removed from it.
-func (f *Stream) RemovedJobs(ctx context.Context, s client.JobReader, ids *cmdutil.IDList, progressed func()) error {
+// RemovedJobs adds to ids the stored jobs that came from this file but have been removed from it. It
+// also adds them to paused if they are paused.
+func (f *Stream) RemovedJobs(ctx context.Context, s client.JobReader, ids, paused *cmdutil.IDList, progressed func()) error {
 	var collector cmdutil.Collector
-	for id, err := range jobsFrom(ctx, s, f.Source, func() { progressed(); collector.Add(1) }) {
-		if err == nil && !f.MayContain(id) { // a hash collision keeps a job and never deletes one
-			err = ids.Add(id)
-		}
+	for job, err := range jobsFrom(ctx, s, f.Source, func() { progressed(); collector.Add(1) }) {
 		if err != nil {
 			return err
+		}
+		if f.MayContain(job.ID) { // a hash collision keeps a job and never deletes one
+			continue
+		}
+		if err := ids.Add(job.ID); err != nil {
+			return err
+		}
+		if job.Paused != nil {
+			if err := paused.Add(job.ID); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
