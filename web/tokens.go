@@ -2,6 +2,7 @@ package web
 
 import (
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A tokenList holds all named tokens, including the revoked and expired ones.
@@ -13,6 +14,8 @@ type tokenList struct {
 type tokenResponse struct {
 	Name   string `json:"name"`
 	Secret string `json:"secret,omitempty"` // absent if the token is for the users of a reverse proxy
+
+	Warnings []string `json:"warnings,omitempty"` // ways in which the scope allows more or less than it seems to
 }
 
 func (q *request) tokens() (any, error) {
@@ -26,7 +29,7 @@ func (q *request) createToken() (any, error) {
 		return nil, err
 	}
 	secret, err := q.api.s.CreateToken(q.Context(), in)
-	return &tokenResponse{in.Name, secret}, err
+	return &tokenResponse{Name: in.Name, Secret: secret, Warnings: explain.GrantWarnings(&in.Grant)}, err
 }
 
 func (q *request) revokeToken() (any, error) { return nil, q.api.s.RevokeToken(q.Context(), q.name()) }

@@ -1,6 +1,6 @@
 // The Tokens page. It lists, creates and revokes named tokens.
 import { h, api, path, at, now, instant, button } from './lib.js';
-import { ask, field, toast } from './dialog.js';
+import { ask, field, report, toast } from './dialog.js';
 
 const lists = {
 	prefixes: 'Job ID prefixes',
@@ -53,7 +53,8 @@ function token() {
 	ask('New token', fields, 'Create', async v => {
 		const body = { name: v.name.trim(), role: v.role, ...v.expires && { expires: instant(v.expires) } };
 		for (const list in lists) body[list] = v[list].split(',').map(s => s.trim()).filter(Boolean);
-		const { secret } = await api('POST', 'tokens', body);
+		const { secret, warnings } = await api('POST', 'tokens', body);
+		if (warnings) report(`Created ${body.name}`, warnings);
 		if (secret) setTimeout(showSecret, 0, secret);
 	});
 }

@@ -8,8 +8,6 @@ import (
 	"io"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
@@ -87,25 +85,14 @@ func runCreate(env *cmdutil.Env, c *cli.Context) (err error) {
 			Name   string `json:"name"`
 			Secret string `json:"secret,omitempty"`
 		}{t.Name, secret}
-		warnOfScope(env.Stderr, &t.Grant)
+		for _, warning := range explain.GrantWarnings(&t.Grant) {
+			fmt.Fprintln(env.Stderr, "warning:", warning)
+		}
 		if secret != "" {
 			defer env.Hint("Save this secret now. It cannot be shown again.")
 		}
 		return env.Print(c, result, func(w io.Writer) { fmt.Fprintln(w, cmp.Or(secret, "created "+t.Name)) })
 	})
-}
-
-// warnOfScope prints a warning if a grant allows more or less than it seems to.
-func warnOfScope(w io.Writer, g *core.Grant) {
-	if g.Role == core.RoleAdmin && len(g.Prefixes)+len(g.Handlers) > 0 {
-		fmt.Fprintln(w, "warning: with --prefix or --handler, the admin role allows no more than the editor role")
-	}
-	for _, prefix := range g.Prefixes {
-		if last, _ := utf8.DecodeLastRuneInString(prefix); unicode.IsLetter(last) || unicode.IsDigit(last) {
-			fmt.Fprintf(w, "warning: --prefix %q also matches longer names such as %q, and all tasks of handlers with such names; "+
-				"unless you intend that, revoke the token and use %q\n", prefix, prefix+"2", prefix+"/")
-		}
-	}
 }
 
 func listCommand(env *cmdutil.Env) *cli.Command {
