@@ -95,7 +95,8 @@ type SkippedRange struct {
 // jobs, the jobs of a standby and those that [LoadOptions.Taken] describes do not count.
 //
 // A run that was in progress during the dump is handled as if its pod had died. Locks and group
-// slots are free.
+// slots are free. Unless o.Merge is set, tokens that were revoked after the dump become valid again,
+// so check [Scheduler.Tokens].
 func (s *Scheduler) Load(ctx context.Context, items iter.Seq2[Item, error], o LoadOptions) (Loaded, error) {
 	converted := func(yield func(migrate.Item, error) bool) {
 		items(func(it Item, err error) bool { return yield(migrate.Item(it), err) })

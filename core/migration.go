@@ -144,6 +144,8 @@ func (s *Scheduler) MigrateTo(ctx context.Context, target *Scheduler, o MigrateO
 // takes back its jobs. Stop the pods of the other store first, or those jobs will run in both
 // stores.
 //
+// Tokens that were revoked only in the other store are valid again, so check [Scheduler.Tokens].
+//
 // AbandonMigration returns the number of jobs that it took back. It returns [ErrNotFound] if the
 // store is in normal operation. It can be repeated after an interruption.
 func (s *Scheduler) AbandonMigration(ctx context.Context) (jobs int, err error) {

@@ -110,11 +110,17 @@ type Restored struct {
 	Omitted string `json:"omitted,omitempty"` // see [core.Loaded.Omitted]
 
 	Gaps *core.LoadGaps `json:"gaps,omitempty"` // nil if there are none
+
+	// TokenWarning names the tokens that are valid after the restore; see [TokenWarning]. It is empty
+	// if there are none, and with [RestoreOptions.Merge], which adds no tokens.
+	TokenWarning string `json:"token_warning,omitempty"`
 }
 
 // Restore writes a backup to the store. It reads r twice from its current position, because it
 // verifies the whole backup before it changes anything. An interrupted Restore continues when it is
 // called again with the same backup. See [core.Scheduler.Load] for the other rules.
+//
+// Tokens that were revoked after the backup become valid again, so check [Restored.TokenWarning].
 func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOptions) (Restored, error) {
 	start, err := r.Seek(0, io.SeekCurrent)
 	if err != nil {
@@ -151,7 +157,11 @@ func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOp
 		Name: "backup " + info.ID, Total: info.Jobs, Merge: o.Merge, RunMissed: o.RunMissed,
 		OldTime: time.Now().Add(time.Duration(head.Skew) * time.Microsecond), Taken: info.Time,
 	})
-	return Restored{Info: info, Kept: loaded.Kept, Omitted: loaded.Omitted, Gaps: loaded.Gaps}, err
+	restored := Restored{Info: info, Kept: loaded.Kept, Omitted: loaded.Omitted, Gaps: loaded.Gaps}
+	if err == nil && !o.Merge {
+		restored.TokenWarning = TokenWarning(ctx, store, info.Time)
+	}
+	return restored, err
 }
 
 // Migrate moves everything from one store to another while the pods of both keep running. See

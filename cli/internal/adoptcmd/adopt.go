@@ -61,7 +61,8 @@ BELFRY_NOMINAL or BELFRY_AFTER. Counts, including the count for max_runs, contin
 data. Tokens that were revoked after the backup are valid again, so check belfry token list.`
 
 func runAdopt(env *cmdutil.Env, c *cli.Context) error {
-	if _, err := cmdutil.OutputFormat(c); err != nil {
+	format, err := cmdutil.OutputFormat(c)
+	if err != nil {
 		return err
 	}
 	url, err := env.BackendURL(c)
@@ -90,6 +91,9 @@ func runAdopt(env *cmdutil.Env, c *cli.Context) error {
 	}
 	if result.Epoch, err = adopter.Adopt(ctx); err != nil {
 		return err
+	}
+	if format != output.FormatTable { // the table includes the warning
+		fmt.Fprintln(env.Stderr, "warning:", repeatWarning)
 	}
 	return env.Print(c, &result, result.table)
 }

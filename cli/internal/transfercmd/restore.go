@@ -94,8 +94,8 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	warnOfHolds(env, c, store)
-	if !c.Bool("merge") {
-		warnOfTokens(env, c, store, result.Time)
+	if result.TokenWarning != "" {
+		printWarnings(env.Stderr, []string{result.TokenWarning})
 	}
 	return env.Print(c, &result, func(w io.Writer) {
 		printRestored(w, &result)
