@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // An auditList is one page of the audit log.
@@ -33,6 +34,7 @@ type rollbackBody struct {
 // A rollbackResponse holds the restored definition.
 type rollbackResponse struct {
 	Definition core.Job `json:"definition"`
+	Warnings   []string `json:"warnings,omitempty"` // set if a deleted job was restored without its counts
 }
 
 func (q *request) rollback() (any, error) {
@@ -41,5 +43,9 @@ func (q *request) rollback() (any, error) {
 		return nil, err
 	}
 	job, err := q.api.s.Rollback(q.Context(), q.id(), in.Entry)
-	return &rollbackResponse{job}, err
+	if err != nil {
+		return nil, err
+	}
+	_, warnings := explain.Rollback(q.Context(), q.api.s, job.ID)
+	return &rollbackResponse{Definition: job, Warnings: warnings}, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // NewRollback returns the "job rollback" command.
@@ -39,32 +39,28 @@ definition again.
 				if err != nil {
 					return cmdutil.WithFlagNames(c, err)
 				}
+				entry, warnings := explain.Rollback(ctx, s, job.ID)
 				result := struct {
 					Job        string    `json:"job"`
 					Change     string    `json:"change"`
 					Definition *core.Job `json:"definition"`
-				}{job.ID, "rolled back", &job}
+					Warnings   []string  `json:"warnings,omitempty"`
+				}{job.ID, "rolled back", &job, warnings}
 				return env.Print(c, result, func(w io.Writer) {
 					fmt.Fprintln(w, "rolled back", output.Cell(job.ID))
-					describeRollback(ctx, w, s, job.ID)
+					describeRollback(w, entry, warnings)
 				})
 			})
 		},
 	}
 }
 
-// describeRollback writes what the job's latest edit has changed. The rollback has succeeded, so an error
-// only omits the description.
-func describeRollback(ctx context.Context, w io.Writer, s client.Client, id string) {
-	for e, err := range s.Audit(ctx, core.AuditQuery{Job: id, Edits: true, Limit: 1}) {
-		if err != nil || !strings.HasPrefix(e.Detail, "rollback of") {
-			return
-		}
-		if e.Before == nil {
-			fmt.Fprintln(w, "  the deleted job is restored; its counts start at zero, also for max_runs")
-		}
-		for _, change := range changesOf(&e) {
-			fmt.Fprintln(w, " ", output.Cell(change))
-		}
+// describeRollback writes what a rollback has changed. entry is nil if that is unknown.
+func describeRollback(w io.Writer, entry *core.AuditEntry, warnings []string) {
+	if entry == nil {
+		return
+	}
+	for _, line := range append(warnings, changesOf(entry)...) {
+		fmt.Fprintln(w, " ", output.Cell(line))
 	}
 }
