@@ -172,6 +172,9 @@ func (p *Info) HasFeatures(needs []string) bool {
 	return len(jobdef.MissingFeatures(needs, p.Features)) == 0
 }
 
+// Busy reports whether the pod is full or has a backlog of tasks.
+func (p *Info) Busy() bool { return p.Full || p.Backlog }
+
 // CanRun reports whether the pod has the queue, handler, labels and features that a job requires.
 func (p *Info) CanRun(job *jobdef.Job) bool {
 	return slices.Contains(p.Queues, job.QueueName()) && p.HasHandler(job.HandlerName()) && job.MatchesPod(p.Labels) && p.HasFeatures(job.Features())

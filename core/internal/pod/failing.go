@@ -79,21 +79,25 @@ func (pod *Pod) keepsToShare(job *heldJob, now clock.Reading) bool {
 }
 
 // leavesToBusyPod reports whether a failing pod would get a job only because a healthy pod is full
-// or has a backlog. The job then stays due for the sweep. The failing pod declines it for at most
-// half of its misfire threshold.
+// or has a backlog. The job then stays due for that pod's sweep, until declineEnd.
 func (pod *Pod) leavesToBusyPod(job *heldJob, now clock.Reading) bool {
 	class := classOf(job.spec)
 	if !pod.failures.predictsFailure(class.handler, job.spec.Group, job.spec.ID) {
 		return false
 	}
-	if now.Store-job.due >= min(clock.FromDuration(handoverWait), job.spec.MisfireThreshold(job.due)/2) {
+	if now.Store >= job.declineEnd() {
 		return false
 	}
 	assignment := pod.fleet.assigner.ForBucket(class.queue, assign.BucketOf(job.due))
 	return pod.hasPeer(class, func(peer *fleet.Peer) bool {
-		// A pod with a backlog stops being full whenever it starts a task, which can happen after
-		// this pod has prefetched the job in its place.
-		busy := peer.Status.Full || peer.Status.Backlog
-		return class.worksOn(peer) && busy && assignment.RankOf(job.rec.Stripe, peer.ID) == 0
+		// Full alone is not enough. This pod may have prefetched the job while the peer was full,
+		// and a peer with a backlog stops being full whenever it starts a task.
+		return class.worksOn(peer) && peer.Status.Busy() && assignment.RankOf(job.rec.Stripe, peer.ID) == 0
 	})
+}
+
+// declineEnd returns when a failing pod claims a job that it has left to a busy pod. Half of the
+// misfire threshold remains for the claim.
+func (job *heldJob) declineEnd() clock.Micros {
+	return job.due + min(clock.FromDuration(handoverWait), job.spec.MisfireThreshold(job.due)/2)
 }

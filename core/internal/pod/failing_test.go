@@ -147,14 +147,36 @@ func TestFailingPodLeavesJobsToBusyPods(t *testing.T) { testFailingPodBesideBusy
 func TestHeavy_FailingPodGetsAThirdOfTheJobs(t *testing.T) { testFailingPodBesideBusyPods(t, 600, 260) }
 
 // testFailingPodBesideBusyPods runs n jobs, of which the broken pod may get up to limit. The limit must
-// be five standard deviations above a third, because the assignment is random.
+// be at least five standard deviations above a third, because the assignment is random.
 func testFailingPodBesideBusyPods(t *testing.T, n, limit int) {
+	calls := runBesideBusyPods(t, n, 700*time.Millisecond, core.Misfire{})
+	if calls["[a]"]+calls["[b]"]+calls["[broken]"] != n || calls["[broken]"] > limit {
+		t.Errorf("jobs by their pods: %v; want each to run once, and about a third on the broken pod", calls)
+	}
+}
+
+// The healthy pods are full while the jobs are due, so the broken pod must claim each job in time.
+func TestFailingPodCausesNoMisfire(t *testing.T) {
+	const n = 40
+	for _, after := range []time.Duration{200 * time.Millisecond, 400 * time.Millisecond, 700 * time.Millisecond, time.Second} {
+		calls := runBesideBusyPods(t, n, 30*time.Second, core.Misfire{Mode: core.MisfireSkip, After: after})
+		if calls["[broken]"] != n {
+			t.Errorf("jobs with a misfire threshold of %v by their pods: %v; want each to run once", after, calls)
+		}
+	}
+}
+
+// runBesideBusyPods runs n one-off jobs on a broken pod and on two healthy pods with a backlog of
+// tasks, whose handler takes the given time. It counts the jobs by the list of pods that ran them.
+func runBesideBusyPods(t *testing.T, n int, takes time.Duration, misfire core.Misfire) map[string]int {
+	t.Helper()
+	calls := map[string]int{}
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
 		for _, name := range []string{"a", "b"} {
 			c.Start(core.Options{Name: name, Concurrency: 2}, func(context.Context, core.Run) error {
-				time.Sleep(700 * time.Millisecond)
+				time.Sleep(takes)
 				return nil
 			})
 		}
@@ -164,18 +186,15 @@ func testFailingPodBesideBusyPods(t *testing.T, n, limit int) {
 		const gap = 450 * time.Millisecond
 		for i := range n {
 			at := time.Now().Add(3*time.Second + time.Duration(i)*gap)
-			c.Put(core.Job{ID: fmt.Sprint("job", i), Handler: "work", Schedule: core.At(at)})
+			c.Put(core.Job{ID: fmt.Sprint("job", i), Handler: "work", Schedule: core.At(at), Misfire: misfire})
 		}
 		time.Sleep(10*time.Second + time.Duration(n)*gap)
 
-		calls := map[string]int{}
 		for i := range n {
 			calls[fmt.Sprint(podsOf(c, fmt.Sprint("job", i)))]++
 		}
-		if calls["[a]"]+calls["[b]"]+calls["[broken]"] != n || calls["[broken]"] > limit {
-			t.Errorf("jobs by their pods: %v; want each to run once, and about a third on the broken pod", calls)
-		}
 	})
+	return calls
 }
 
 func TestBadTenantDoesNotIdleTheOnlyFreePod(t *testing.T) {

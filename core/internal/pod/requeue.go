@@ -169,15 +169,12 @@ func (pod *Pod) dequeue(job *heldJob) {
 }
 
 // release gives up an entry that this pod cannot act on at present. Another pod's sweep will find
-// the entry. The job stays queued if it has claims to renew or a future entry that this pod must
-// keep.
+// the entry. The job stays queued if it has claims to renew, or if this pod must try the entry later.
 func (pod *Pod) release(job *heldJob, now clock.Reading) {
 	pod.dequeue(job)
 	next := pod.nextRenewal(job)
-	hasFutureEntry := job.due > now.Store && !job.lost && job.rec.Queue != keyspace.WaitingQueue
-	dueBeforeRenewal := next == 0 || job.due < next
-	if hasFutureEntry && pod.keepsEntry(job.due, now.Store) && dueBeforeRenewal {
-		next = job.due
+	if at := pod.nextTry(job, now); at != 0 && (next == 0 || at < next) {
+		next = at
 	}
 	if next != 0 {
 		pod.jobs.timed.push(job, max(next, now.Store+10*clock.Millisecond))
@@ -186,6 +183,20 @@ func (pod *Pod) release(job *heldJob, now clock.Reading) {
 	if len(job.runs) == 0 {
 		pod.forget(job)
 	}
+}
+
+// nextTry returns when the pod tries again to claim a released entry, or 0 if it leaves that to the
+// sweep. A sweep could find a declined entry only after its misfire threshold.
+func (pod *Pod) nextTry(job *heldJob, now clock.Reading) clock.Micros {
+	switch {
+	case job.due == 0 || job.lost || job.rec.Queue == keyspace.WaitingQueue || !pod.keepsEntry(job.due, now.Store):
+		return 0
+	case job.due > now.Store:
+		return job.due
+	case pod.leavesToBusyPod(job, now):
+		return job.declineEnd()
+	}
+	return 0
 }
 
 // forget removes a job from the pod's job table and queues.
