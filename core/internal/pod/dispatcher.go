@@ -32,6 +32,10 @@ type dispatcher struct {
 	times  []clock.Micros // min-heap of the keys of groups
 }
 
+func newDispatcher(c *clock.Clock, workers *workerPool) *dispatcher {
+	return &dispatcher{clock: c, workers: workers, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*heldRun{}}
+}
+
 // add schedules a run to start at t, or immediately if t has passed.
 func (d *dispatcher) add(held *heldRun, t clock.Micros) {
 	if held.early {

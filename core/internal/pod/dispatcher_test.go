@@ -37,7 +37,7 @@ func TestBlockedInlineRunDelaysNoOthers(t *testing.T) {
 						time.Sleep(time.Minute)
 					}
 				}}
-				s := &dispatcher{clock: c, workers: work, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*heldRun{}}
+				s := newDispatcher(c, work)
 				go s.loop(stop)
 				add := func(priority int, at clock.Micros) {
 					s.add(&heldRun{priority: priority, brief: true}, at)
@@ -86,7 +86,7 @@ func TestDispatcherRunsBriefRunsInline(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				c, stop := clock.New(nil), make(chan struct{})
 				work := &workerPool{limit: 8, idle: func() {}, run: func(*heldRun) {}}
-				s := &dispatcher{clock: c, workers: work, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*heldRun{}}
+				s := newDispatcher(c, work)
 				go s.loop(stop)
 				due := c.Now().Store + clock.Second
 				for _, h := range tt.group {
@@ -111,7 +111,7 @@ func TestDispatcherWaitsAfterClockStepsBack(t *testing.T) {
 		const step = 4 * time.Second
 		var behind atomic.Int64
 		c := clock.New(func() time.Time { return time.Now().Add(-time.Duration(behind.Load())) })
-		s := &dispatcher{clock: c, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*heldRun{}}
+		s := newDispatcher(c, nil)
 		due := c.Now().Store + clock.Second
 		dispatchedAgain := make(chan clock.Micros, 1)
 		s.workers = &workerPool{limit: 8, idle: func() {}, run: func(held *heldRun) {

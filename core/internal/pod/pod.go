@@ -60,12 +60,7 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 	pod.fleet.sessions = fleet.NewSessionManager(client.Store, client.Clock, opts.Name, opts.SessionTTL, pod.sessionHooks())
 
 	workers := &workerPool{run: pod.execute, idle: func() { pod.inbox.flush(pod.clock.Now().Mono) }, limit: opts.Concurrency}
-	pod.runs.dispatcher = &dispatcher{
-		clock:   pod.clock,
-		workers: workers,
-		wake:    make(chan struct{}, 1),
-		groups:  map[clock.Micros][]*heldRun{},
-	}
+	pod.runs.dispatcher = newDispatcher(pod.clock, workers)
 	return pod
 }
 
