@@ -17,54 +17,16 @@ import (
 // later treats the member as dead.
 const leaveTimeout = 5 * time.Second
 
-// prepareShutdown prepares the cluster for this member's shutdown. A member whose vote is needed first waits
-// for the pods that still have outcomes to write.
-func (n *node) prepareShutdown() {
-	logDeparture(n.log, &n.settings, n.servers())
-	switch {
-	case n.stays():
-		n.holdQuorum()
-		n.stepDown()
-	case !n.pollVoters(n.voters()).survivesRemoval():
-		n.holdQuorum()
-		n.leave()
-	case !n.leave():
-		n.holdQuorum()
-	}
-}
-
-// stays reports whether this member remains in the cluster when it stops. The host list can promise
-// more members than the cluster has, and a sole voter that stayed would stop the others.
-func (n *node) stays() bool {
-	return n.settings.Stay && (!n.settings.stayIsDefault || len(n.voters()) >= membership.MinFaultTolerantVoters)
-}
-
-// logDeparture logs what the shutdown of a member means for a cluster of three voters, which has no
-// member to replace it. It logs nothing if the URL has chosen the behaviour.
-func logDeparture(log *slog.Logger, s *Settings, servers []hraft.Server) {
-	hasNonVoter := slices.ContainsFunc(servers, func(m hraft.Server) bool { return m.Suffrage != hraft.Voter })
-	if s.leaveIsSet || hasNonVoter || len(servers) != membership.MinFaultTolerantVoters {
-		return
-	}
-	switch {
-	case s.Stay:
-		log.Info("this member remains a voter, so the quorum needs both other voters; if it will not return, run belfry raft remove with its address",
-			slog.String("address", s.Advertise))
-	case !isLoopback(s.Advertise): // members on one machine do not fail independently
-		log.Warn("this member is leaving, so the cluster shrinks from three voters to one, whose failure would lose writes; " +
-			"if the member restarts at the same address, set leave=false (Settings.Stay in Go)")
-	}
-}
-
-// leave removes this member from the cluster, so that it no longer counts towards the quorum, and
-// reports whether it was removed. A leader transfers leadership first. The last member stays. Each
-// step reads the configuration again, because other members may leave at the same time.
-func (n *node) leave() bool {
+// leave removes the absent voters and then this member from the cluster, so that they no longer
+// count towards the quorum, and reports whether this member was removed. A leader transfers
+// leadership first. The last member stays. Each step reads the configuration again, because other
+// members may leave at the same time.
+func (n *node) leave(absent ...string) bool {
 	n.leaving.Store(true)
 	ctx, cancel := context.WithTimeout(n.ctx, leaveTimeout)
 	defer cancel()
 	for {
-		left, err := n.leaveStep(ctx)
+		left, err := n.leaveStep(ctx, absent)
 		if left {
 			others, _ := n.otherServers(n.servers())
 			return len(others) > 0
@@ -76,41 +38,41 @@ func (n *node) leave() bool {
 	}
 }
 
-// stepDown transfers leadership, so that the other members do not have to wait for an election
-// timeout.
-func (n *node) stepDown() {
-	ctx, cancel := context.WithTimeout(n.ctx, n.settings.Election)
-	defer cancel()
-	if others, _ := n.otherServers(n.servers()); n.leadership.Load().self && anyVoter(others) {
-		_, _ = n.transferLeadership(ctx, transferRequest{}) // if the transfer fails, the others hold an election
-	}
-}
-
 // leaveStep performs the next step of leaving the cluster and reports whether leaving is complete.
-func (n *node) leaveStep(ctx context.Context) (left bool, err error) {
-	if _, member := n.otherServers(n.servers()); !member {
+func (n *node) leaveStep(ctx context.Context, absent []string) (left bool, err error) {
+	others, member := n.otherServers(n.servers())
+	if !member {
 		return true, nil
 	}
-	others, _ := n.otherServers(n.servers())
 	if len(others) == 0 {
 		return true, nil // the last member stays, and restores the cluster from its directory at the next start
 	}
+	ctx, cancel := context.WithTimeout(ctx, n.settings.Timeout)
+	defer cancel()
+	absent = slices.DeleteFunc(slices.Clone(absent), func(id string) bool { return !n.hasMember(id) })
 	l := n.leadership.Load()
 	switch {
-	case l.self && !anyVoter(others):
-		n.reconcileOnce(ctx) // promotes another member to replace this voter
-		return false, errors.New("no other member can become the leader yet")
+	case l.self && len(absent) > 0:
+		_, err = n.handleRemove(ctx, removeRequest{ID: absent[0]})
+	case l.self && !slices.ContainsFunc(n.peerStates(), canSucceed):
+		n.reconcileOnce(ctx) // removes a voter that is leaving too, or promotes another member
+		err = errors.New("no other member can become the leader yet")
 	case l.self:
-		_, err := n.transferLeadership(ctx, transferRequest{})
-		return false, err
+		_, err = n.transferLeadership(ctx, transferRequest{})
 	case l.addr == "":
-		return false, errors.New("no leader is known")
+		err = errors.New("no leader is known")
+	case len(absent) > 0:
+		err = n.client.PostJSON(ctx, l.addr, pathRemove, removeRequest{ID: absent[0]}, &emptyResponse{})
+	default:
+		err = n.client.PostJSON(ctx, l.addr, pathLeave, removeRequest{ID: string(n.id())}, &emptyResponse{})
+		return err == nil, err
 	}
-	call, cancel := context.WithTimeout(ctx, n.settings.Timeout)
-	defer cancel()
-	err = n.client.PostJSON(call, l.addr, pathLeave, removeRequest{ID: string(n.id())}, &emptyResponse{})
-	return err == nil, err
+	return false, err
 }
+
+// canSucceed reports whether a leaving leader may transfer leadership to p. A voter that is leaving
+// too would transfer it back.
+func canSucceed(p membership.Peer) bool { return !p.Self && p.Voter && !p.Leaving }
 
 // otherServers returns servers without this member, and reports whether this member was among them.
 func (n *node) otherServers(servers []hraft.Server) (others []hraft.Server, member bool) {

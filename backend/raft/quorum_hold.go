@@ -25,33 +25,47 @@ const (
 
 // holdQuorum delays the shutdown of a voter while the quorum depends on it and pods still have
 // outcomes to write. It returns at once if the other voters form a quorum, as in a rolling restart.
-func (n *node) holdQuorum() {
+func (n *node) holdQuorum(pods *podWatch) {
+	if serving := n.awaitPods(pods, holdForRuns); len(serving) > 0 {
+		n.log.Warn("stopping this member breaks the quorum while other pods are serving; restart this member before stopping them, or their outcomes are lost",
+			slog.Any("pods", serving))
+	}
+}
+
+// strandsPods reports whether stopping this voter would leave serving pods without a quorum, although
+// another member keeps running and could take over. It first waits for a voter that is restarting,
+// and for the stop signals of the other pods.
+func (n *node) strandsPods(pods *podWatch) bool {
+	return len(n.awaitPods(pods, holdForSignal)) > 0 && n.pollVoters(n.servers()).staying > 0
+}
+
+// awaitPods waits while the quorum depends on this voter and some pod is within its wait limit,
+// which is forBusy for a serving pod that runs handlers. It returns the pods that still depend on
+// this voter.
+func (n *node) awaitPods(pods *podWatch, forBusy time.Duration) (serving []string) {
 	// The flag is set before the other voters are polled. Of two voters that stop at the same time,
 	// at least one therefore sees that it cannot count on the other.
 	n.stopping.Store(true)
-	pods := podWatch{start: time.Now(), heartbeats: map[string]heartbeat{}}
 	sessions := core.RecordLocker{Records: localRecords{n.fsm}}
 	for first := true; ; first = false {
 		all, err := sessions.Sessions(n.ctx)
 		if err != nil {
 			n.log.Warn("stopping without waiting for other pods", slog.Any("error", err))
-			return
+			return nil
 		}
 		voters := n.voters()
-		waiting, overdue := pods.dependents(all, len(voters))
+		waiting, overdue := pods.dependents(all, len(voters), forBusy)
 		if len(waiting)+len(overdue) == 0 || !n.pollVoters(voters).pivotal() {
-			return
+			return nil
 		}
 		if len(waiting) == 0 {
-			n.log.Warn("stopping this member breaks the quorum while other pods are serving; restart this member before stopping them, or their outcomes are lost",
-				slog.Any("pods", overdue))
-			return
+			return overdue
 		}
 		if first {
 			n.log.Info("keeping the quorum until other pods have stored their outcomes", slog.Any("pods", waiting))
 		}
 		if !sleep(n.ctx, holdPoll) {
-			return
+			return nil
 		}
 	}
 }
@@ -62,6 +76,10 @@ type podWatch struct {
 	heartbeats map[string]heartbeat // by session ID
 }
 
+func newPodWatch() *podWatch {
+	return &podWatch{start: time.Now(), heartbeats: map[string]heartbeat{}}
+}
+
 type heartbeat struct {
 	number uint64
 	seen   time.Time
@@ -69,8 +87,8 @@ type heartbeat struct {
 
 // dependents returns the names of the pods to wait for, and of the pods that could lose outcomes
 // after their wait limit has passed.
-func (w *podWatch) dependents(sessions []core.Session, voters int) (waiting, overdue []string) {
-	forIdle, forBusy := holdForSignal, holdForRuns
+func (w *podWatch) dependents(sessions []core.Session, voters int, forBusy time.Duration) (waiting, overdue []string) {
+	forIdle := holdForSignal
 	if voters == 1 { // every ordinary restart of a sole voter gets here, and must stay quick
 		forIdle, forBusy = 0, holdForSignal
 	}
@@ -97,13 +115,15 @@ func (n *node) voters() []hraft.Server {
 	return slices.DeleteFunc(slices.Clone(n.servers()), func(s hraft.Server) bool { return s.Suffrage != hraft.Voter })
 }
 
-// A voterPoll counts the voters by state. A voter that timed out is counted in total only.
+// A voterPoll counts the voters by state.
 type voterPoll struct {
 	self    bool // this member is a voter
 	total   int
 	staying int // other voters that are up and are not shutting down
 	leaving int // other voters that are removing themselves from the cluster
-	down    int
+	down    int // other voters that refused the connection or were replaced
+
+	unreachable []string // IDs of the voters that are down or timed out
 }
 
 // pivotal reports whether the cluster may have a quorum that it would lose without this member.
@@ -117,6 +137,8 @@ func (p voterPoll) survivesRemoval() bool {
 	return p.total == 1 || p.staying+p.leaving > (p.total-1)/2
 }
 
+// pollVoters pings the given voters. The list may include standby members, which count as voters
+// unless they are configured never to vote.
 func (n *node) pollVoters(voters []hraft.Server) voterPoll {
 	ctx, cancel := context.WithTimeout(n.ctx, statusTimeout)
 	defer cancel()
@@ -133,9 +155,11 @@ func (n *node) pollVoters(voters []hraft.Server) voterPoll {
 			defer mu.Unlock()
 			switch {
 			case err != nil && ctx.Err() != nil:
+				poll.unreachable = append(poll.unreachable, string(s.ID))
 			case err != nil, p.ID != string(s.ID):
 				poll.down++
-			case p.Stopping:
+				poll.unreachable = append(poll.unreachable, string(s.ID))
+			case p.Stopping, p.NonVoter && s.Suffrage != hraft.Voter:
 			case p.Leaving:
 				poll.leaving++
 			default:

@@ -53,8 +53,7 @@ type Settings struct {
 	// If Fatal is nil, the member logs the error and exits the process with code 70.
 	Fatal func(error)
 
-	leaveIsSet    bool // the URL has a "leave" parameter
-	stayIsDefault bool // the URL's host list has set Stay
+	departure departure // set by ParseURL
 
 	self    string            // this member's entry in Hosts, or Advertise if no entry matches
 	network transport.Network // nil means TCP

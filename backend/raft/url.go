@@ -27,9 +27,9 @@ const defaultPort = "7000"
 // Otherwise, the URL configures a client. If the URL has a "secret_file" parameter, ParseURL reads
 // the secret from that file. See docs/operations/raft.md for all parameters.
 //
-// Without a "leave" parameter, [Settings.Stay] is set if the member may vote and the URL lists its
-// advertised address among at least three hosts. That default applies only while the cluster has at
-// least three voters.
+// The parameter leave=false sets [Settings.Stay]. Without a "leave" parameter, a voter whose
+// advertised address is among at least three listed hosts also stays in the cluster when it is
+// closed, unless the other pods would then have no quorum.
 //
 // Errors from ParseURL match [core.ErrInvalid] and never contain the secret.
 func ParseURL(raw string) (Settings, error) {
@@ -40,17 +40,11 @@ func ParseURL(raw string) (Settings, error) {
 	if err != nil {
 		return Settings{}, fmt.Errorf("raft url: %w", err)
 	}
-	if !s.leaveIsSet {
-		s.Stay = s.isListedVoter()
-		s.stayIsDefault = s.Stay
+	isListed := len(s.Hosts) >= membership.MinFaultTolerantVoters && slices.Contains(s.Hosts, s.Advertise)
+	if isListed && s.departure == leaveByDefault {
+		s.departure = stayIfPossible
 	}
 	return s, nil
-}
-
-// isListedVoter reports whether the host list names this member as part of a cluster that keeps its
-// quorum while the member is down. See "Stopping a member" in DESIGN.md.
-func (s *Settings) isListedVoter() bool {
-	return !s.NonVoter && len(s.Hosts) >= membership.MinFaultTolerantVoters && slices.Contains(s.Hosts, s.Advertise)
 }
 
 func parseURL(raw string) (Settings, error) {
@@ -168,11 +162,14 @@ func readQuery(query string) (Settings, error) {
 		return Settings{}, err
 	}
 	secretFile, secondSecretFile := p.Take("secret_file"), p.Take("second_secret_file")
-	leaveIsSet := p.Values.Has("leave")
+	whenStopped := leaveByDefault
+	if p.Values.Has("leave") {
+		whenStopped = leaveOnRequest
+	}
 	s := Settings{
 		Dir: p.Take("dir"), Listen: p.Take("listen"), Advertise: p.Take("advertise"),
 		TLSCA: p.Take("tls_ca"), TLSCert: p.Take("tls_cert"), TLSKey: p.Take("tls_key"), TLSName: p.Take("tls_server_name"),
-		NonVoter: !p.Bool("voter", true), Stay: !p.Bool("leave", true), leaveIsSet: leaveIsSet,
+		NonVoter: !p.Bool("voter", true), Stay: !p.Bool("leave", true), departure: whenStopped,
 		Dead: p.Duration("dead_after", 1), Disk: p.Duration("disk_timeout", 1), Election: p.Duration("election", 1), Timeout: p.Duration("timeout", 1),
 	}
 	if size := p.Take("memory_quota"); size != "" {

@@ -77,9 +77,6 @@ func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 	if plan.url, err = env.BackendURL(c); err != nil {
 		return nil, err
 	}
-	if c.IsSet("for") {
-		plan.url = leavingByDefault(plan.url)
-	}
 	if err := plan.check(c); err != nil {
 		return nil, err
 	}

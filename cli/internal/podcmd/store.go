@@ -30,17 +30,6 @@ func openStoreWithRetry(ctx context.Context, env *cmdutil.Env, url string, wait 
 	})
 }
 
-// leavingByDefault adds leave=true to a Raft member's URL that has no such parameter. A pod that runs
-// for a fixed time does not restart, and the pods that end later still need a quorum.
-func leavingByDefault(address string) string {
-	_, query, _ := strings.Cut(address, "?")
-	values, err := url.ParseQuery(query)
-	if err != nil || !cmdutil.IsRaft(address) || !values.Has("dir") || values.Has("leave") {
-		return address
-	}
-	return address + "&leave=true"
-}
-
 // openStore opens the store for a pod. For the address "raft", the pod becomes a member of the
 // local cluster. The first pod bootstraps that cluster and later pods join it.
 func openStore(ctx context.Context, env *cmdutil.Env, address string) (core.Store, error) {

@@ -243,19 +243,3 @@ func quietAddrs(t *testing.T, n int) []string {
 	}
 	return addrs
 }
-
-func TestTimedMemberLeavesByDefault(t *testing.T) {
-	t.Parallel()
-	const client = "raft://127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003"
-	const member = client + "?dir=/data&listen=127.0.0.1:7001"
-	for address, stays := range map[string]bool{member: true, leavingByDefault(member): false, leavingByDefault(member + "&leave=false"): true} {
-		if settings, err := raft.ParseURL(address); err != nil || settings.Stay != stays {
-			t.Errorf("%s: stays %t (%v), want %t", address, settings.Stay, err, stays)
-		}
-	}
-	for _, address := range []string{client, "raft", "other://host?dir=/data"} {
-		if got := leavingByDefault(address); got != address {
-			t.Errorf("%s became %s", address, got)
-		}
-	}
-}

@@ -19,8 +19,8 @@ func removeCommand(env *cmdutil.Env) *cli.Command {
 		Description: `Use this command for a member that will not return but still counts as a voter. The leader removes
 an unreachable member after dead_after (default 1m), but it removes a voter only if at least three
 members remain that are eligible to vote. A cluster of three therefore keeps a dead voter until you
-remove it. That includes a member that has stopped gracefully with leave=false, which is the default
-if its URL lists it among three or more hosts.
+remove it. That includes a member that has stopped gracefully, if it has leave=false or its URL
+lists it among three or more hosts.
 
 If the member is reachable, the command asks for confirmation, because the member rejoins as long as
 its pod is running.

@@ -1,0 +1,77 @@
+package raft
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+
+	hraft "github.com/hashicorp/raft"
+
+	"github.com/belfry-io/belfry/backend/raft/internal/membership"
+)
+
+// A departure is what a member without [Settings.Stay] does when it stops. See "Stopping a member"
+// in DESIGN.md.
+type departure int
+
+const (
+	leaveByDefault departure = iota // the member may return under another address
+	leaveOnRequest                  // the URL has a "leave" parameter
+	stayIfPossible                  // the URL lists the member, so it is expected to return
+)
+
+// prepareShutdown prepares the cluster for this member's shutdown. A member whose vote is needed
+// first waits for the pods that still have outcomes to write.
+func (n *node) prepareShutdown() {
+	pods := newPodWatch()
+	switch {
+	case !n.stays() && n.pollVoters(n.voters()).survivesRemoval():
+		warnOfShrinking(n.log, &n.settings, n.servers())
+		if !n.leave() {
+			n.holdQuorum(pods)
+		}
+	case !n.settings.Stay && n.strandsPods(pods):
+		absent := n.pollVoters(n.voters()).unreachable
+		n.log.Warn("this member is leaving and removes the unreachable voters, because the other pods would lose the quorum; "+
+			"the cluster has fewer voters until these members restart", slog.Any("unreachable", absent))
+		if !n.leave(absent...) {
+			n.holdQuorum(pods)
+		}
+	default:
+		n.holdQuorum(pods)
+		if !n.stays() { // other voters may have left during the wait
+			n.leave()
+			return
+		}
+		n.log.Info("this member remains in the cluster; if it will not return, run belfry raft remove with its address", slog.String("address", n.addr))
+		n.stepDown()
+	}
+}
+
+// stays reports whether this member prefers to remain in the cluster when it stops. The host list
+// can promise more members than the cluster has, and a sole voter that stayed would stop the others.
+func (n *node) stays() bool {
+	others, isVoter := n.otherServers(n.voters())
+	return n.settings.Stay || n.settings.departure == stayIfPossible && isVoter && len(others)+1 >= membership.MinFaultTolerantVoters
+}
+
+// warnOfShrinking warns if the default makes a member leave a cluster of three voters, which has no
+// member to replace it. Members on one machine do not fail independently, so they need no warning.
+func warnOfShrinking(log *slog.Logger, s *Settings, servers []hraft.Server) {
+	hasNonVoter := slices.ContainsFunc(servers, func(m hraft.Server) bool { return m.Suffrage != hraft.Voter })
+	if s.departure != leaveByDefault || hasNonVoter || len(servers) != membership.MinFaultTolerantVoters || isLoopback(s.Advertise) {
+		return
+	}
+	log.Warn("this member is leaving, so the cluster shrinks from three voters to one, whose failure would lose writes; " +
+		"if the member restarts at the same address, set leave=false (Settings.Stay in Go)")
+}
+
+// stepDown transfers leadership, so that the other members do not have to wait for an election
+// timeout.
+func (n *node) stepDown() {
+	ctx, cancel := context.WithTimeout(n.ctx, n.settings.Election)
+	defer cancel()
+	if others, _ := n.otherServers(n.servers()); n.leadership.Load().self && anyVoter(others) {
+		_, _ = n.transferLeadership(ctx, transferRequest{}) // if the transfer fails, the others hold an election
+	}
+}

@@ -1,0 +1,97 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/backend/raft/internal/storage"
+	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
+	"github.com/belfry-io/belfry/core"
+)
+
+// An embeddedFleet is some members and then one client, on an in-memory network. Each runs a
+// scheduler with a queue of its own.
+type embeddedFleet struct {
+	t        *testing.T
+	log      *slog.Logger
+	settings []Settings
+	stores   []*Store
+	pods     []*core.Scheduler
+	stop     []func() // drains the pod and closes its store
+}
+
+// startEmbedded completes the settings of the members, and starts the fleet.
+func startEmbedded(t *testing.T, members []Settings, work core.Handler) *embeddedFleet {
+	t.Helper()
+	size := len(members) + 1
+	f := &embeddedFleet{
+		t: t, log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		stores: make([]*Store, size), pods: make([]*core.Scheduler, size), stop: make([]func(), size),
+	}
+	var hosts []string
+	for i := range members {
+		hosts = append(hosts, fmt.Sprint("127.0.0.1:", 7001+i))
+	}
+	network := testutil.NewPipeNetwork()
+	for i, s := range members {
+		s.Hosts, s.Logger, s.network = hosts, f.log, network
+		s.Listen, s.Advertise, s.disk = hosts[i], hosts[i], storage.NewMemory(fmt.Sprint("member", i))
+		f.settings = append(f.settings, s)
+	}
+	f.settings = append(f.settings, Settings{Hosts: hosts, Logger: f.log, network: network})
+	f.start(work)
+	return f
+}
+
+func (f *embeddedFleet) start(work core.Handler) {
+	client := len(f.pods) - 1
+	var members sync.WaitGroup
+	for i := range client {
+		members.Go(func() { f.startPod(i, work) })
+	}
+	members.Wait()
+	f.startPod(client, work)
+	sleep(f.t.Context(), 5*time.Second) // wait for all members to become voters
+}
+
+func (f *embeddedFleet) startPod(i int, work core.Handler) {
+	open, cancel := context.WithTimeout(f.t.Context(), time.Minute)
+	defer cancel()
+	store, err := New(open, f.settings[i])
+	if err == nil {
+		f.pods[i], err = core.New(store, &core.Options{Queues: []string{fmt.Sprint("q", i)}, Drain: time.Minute, Logger: f.log})
+	}
+	if err != nil {
+		f.t.Error(err)
+		return
+	}
+	f.stores[i] = store
+	f.pods[i].Handle("work", work)
+	ctx, stop := context.WithCancel(f.t.Context())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := errors.Join(f.pods[i].Run(ctx), store.Close()); err != nil {
+			f.t.Errorf("pod %d: %v", i, err)
+		}
+	}()
+	f.stop[i] = func() {
+		stop()
+		<-done
+	}
+}
+
+func (f *embeddedFleet) stopAll(gap time.Duration) {
+	var pods sync.WaitGroup
+	for _, stop := range f.stop {
+		pods.Go(stop)
+		sleep(f.t.Context(), gap)
+	}
+	pods.Wait()
+	sleep(f.t.Context(), time.Minute) // let Raft's backoff timers expire
+}
