@@ -136,10 +136,13 @@ test-topologies: $(GOTESTSUM) ## release tier: other server versions and topolog
 	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -race -p 2 $(RELEASE_RACED)
 
 .PHONY: test-heavy
-test-heavy: $(GOTESTSUM) ## release tier: the heavy tests of `make short` again, with the race detector
+test-heavy: $(GOTESTSUM) ## release tier: the tests that only `make short` runs in the CI tier, shuffled and, if concurrent, with the race detector
 	@./setup.sh --race
 	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -race -p 2 -timeout 90m \
 		$$(go list $(call packages-with,.,TestHeavy_) | grep -xF "$(RACED)")
+	@$(test-env); $(RUN_TESTS) -skip '$(RELEASE_TESTS)|^TestStepProperties$$' -race ./core/internal/step
+	@$(test-env); $(RUN_TESTS) -skip '$(RELEASE_TESTS)' -p 2 $(SEQUENTIAL)
+	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -p 2 $$(go list $(call packages-with,.,TestHeavy_) | grep -xF "$$(go list $(UNRACED))")
 
 # This test needs minutes of CPU time, so .ci/release runs it with the simulations.
 WEEK_TEST := ^TestRelease_HealthyWeek
