@@ -77,6 +77,7 @@ func Main(ctx context.Context, args []string, config Config) int {
 		for _, flag := range call.Overridden {
 			fmt.Fprintf(env.Stderr, "warning: --%s is repeated with different values; the last value applies\n", flag)
 		}
+		cmdline.AddFlagHelp(app.Commands, call.Args)
 		err = app.RunContext(ctx, append([]string{app.Name}, call.Args...))
 	}
 	if err == nil {

@@ -2,6 +2,7 @@ package cmdline
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -31,9 +32,6 @@ func ConfigureCommands(commands []*cli.Command) {
 		c.HideHelpCommand = true
 		c.OnUsageError = func(_ *cli.Context, err error, _ bool) error { return &cmdutil.UsageError{Err: err} }
 		c.CustomHelpTemplate = HelpTemplate
-		if len(c.Flags) > 0 {
-			c.CustomHelpTemplate += "\nFlags:\n" + strings.ReplaceAll(FlagLines(c.Flags), "{{", `{{"{{"}}`)
-		}
 		if act := c.Action; act != nil && !strings.ContainsAny(c.ArgsUsage, "[.") { // commands with optional or repeated arguments check them in their action
 			c.Action = func(ctx *cli.Context) error {
 				if _, err := cmdutil.Arguments(ctx, strings.Fields(c.ArgsUsage)...); err != nil {
@@ -43,6 +41,20 @@ func ConfigureCommands(commands []*cli.Command) {
 			}
 		}
 		ConfigureCommands(c.Subcommands)
+	}
+}
+
+// AddFlagHelp appends the flags to the help template of each command that args names. Only those
+// commands can print their help, and rendering the flags of all commands would slow every start.
+func AddFlagHelp(commands []*cli.Command, args []string) {
+	for _, c := range commands {
+		if !slices.ContainsFunc(args, c.HasName) {
+			continue
+		}
+		if len(c.Flags) > 0 {
+			c.CustomHelpTemplate += "\nFlags:\n" + strings.ReplaceAll(FlagLines(c.Flags), "{{", `{{"{{"}}`)
+		}
+		AddFlagHelp(c.Subcommands, args)
 	}
 }
 

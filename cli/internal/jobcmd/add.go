@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-io/belfry/internal/joblinks"
 )
 
-func addCommand(env *cmdutil.Env) *cli.Command {
+func addCommand(env *cmdutil.Env, definition []cli.Flag) *cli.Command {
 	return &cli.Command{
 		Name:      "add",
 		Usage:     "create a job",
@@ -39,7 +39,7 @@ the command fails unless you add --replace.
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "validate the job and show its next fire times, but do not store the job. If a backend is configured, the command also checks whether the job ID is already in use"},
 			&cli.BoolFlag{Name: "replace", Usage: "replace the definition if a job with this ID exists"},
-		}, definitionFlags(), changeFlags()),
+		}, definition, changeFlags()),
 		Action: env.Action(runAdd),
 	}
 }

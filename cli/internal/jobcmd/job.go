@@ -9,6 +9,7 @@ import (
 
 // New returns the "job" command.
 func New(env *cmdutil.Env) *cli.Command {
+	definition := definitionFlags() // add and update share the flags, because their help is costly to render
 	return &cli.Command{
 		Name:  "job",
 		Usage: "create, inspect and manage jobs",
@@ -16,7 +17,7 @@ func New(env *cmdutil.Env) *cli.Command {
 maintains. The state includes the next fire time, the counters and whether the job is paused.
 Changing the definition keeps the state.`,
 		Subcommands: []*cli.Command{
-			addCommand(env), updateCommand(env), getCommand(env), listCommand(env), deleteCommand(env),
+			addCommand(env, definition), updateCommand(env, definition), getCommand(env), listCommand(env), deleteCommand(env),
 			pauseCommand(env), resumeCommand(env), skipCommand(env), unskipCommand(env),
 			runCommand(env), logsCommand(env), backfillCommand(env), cancelCommand(env), checkCommand(env), importCommand(env), exportCommand(env),
 			auditcmd.NewHistory(env), auditcmd.NewRollback(env),

@@ -23,7 +23,7 @@ import (
 	"github.com/belfry-io/belfry/internal/joblinks"
 )
 
-func updateCommand(env *cmdutil.Env) *cli.Command {
+func updateCommand(env *cmdutil.Env, definition []cli.Flag) *cli.Command {
 	return &cli.Command{
 		Name:      "update",
 		Usage:     "change fields of a job",
@@ -42,8 +42,8 @@ as --cron and --requires, replace the stored list.
   belfry job update backup -- pg_dump -f /backup/new app`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show the changes and the next fire times, without updating the job"},
-		}, definitionFlags(), changeFlags()),
-		Action: env.Action(runUpdate),
+		}, definition, changeFlags()),
+		Action: env.Action(func(env *cmdutil.Env, c *cli.Context) error { return runUpdate(env, c, definition) }),
 	}
 }
 
@@ -69,12 +69,12 @@ type redefinition struct {
 	when   string // Words followed by the next fire time
 }
 
-func runUpdate(env *cmdutil.Env, c *cli.Context) error {
+func runUpdate(env *cmdutil.Env, c *cli.Context, definition []cli.Flag) error {
 	id, set, err := parseJobArgs(env, c)
 	if err != nil {
 		return err
 	}
-	if !anySet(c, definitionFlags()) && c.NArg() == 1 {
+	if !anySet(c, definition) && c.NArg() == 1 {
 		return cmdutil.Usagef("no fields were given, so there is nothing to change; see \"%s --help\"", c.Command.HelpName)
 	}
 	result := redefinition{change: change{Job: id, Change: "updated"}, stored: true}
