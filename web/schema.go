@@ -70,9 +70,10 @@ func (s schemas) of(t reflect.Type, durations bool) object { //nolint:revive // 
 
 func (s schemas) fields(t reflect.Type, durations bool) object {
 	properties, required := object{}, []string{}
+	rows := tableRows(t)
 	for _, field := range jsontag.Fields(t) {
 		schema := s.of(field.Type, durations)
-		if text := fieldDescription(t, field.Name); text != "" {
+		if text := fieldDescription(rows, field.Name); text != "" {
 			schema["description"] = text
 		}
 		properties[field.Name] = schema
@@ -83,15 +84,22 @@ func (s schemas) fields(t reflect.Type, durations bool) object {
 	return object{"type": "object", "properties": properties, "required": required}
 }
 
-// fieldDescription explains a field of a job or a task, and returns "" for other types. It lists the
-// members of a nested object, because jobs and tasks share that object's schema but not its defaults.
-func fieldDescription(t reflect.Type, name string) string {
-	owners := map[reflect.Type]jobfield.Owner{
-		reflect.TypeFor[core.Job]():  jobfield.Jobs,
-		reflect.TypeFor[core.Task](): jobfield.Tasks,
+// tableRows returns the rows of the table of fields for a job or a task, and nil for other types.
+func tableRows(t reflect.Type) []jobfield.Field {
+	switch t {
+	case reflect.TypeFor[core.Job]():
+		return jobfield.All(jobfield.Jobs)
+	case reflect.TypeFor[core.Task]():
+		return jobfield.All(jobfield.Tasks)
 	}
+	return nil
+}
+
+// fieldDescription explains the named field, and returns "" if rows lacks it. It lists the members of
+// a nested object, because jobs and tasks share that object's schema but not its defaults.
+func fieldDescription(rows []jobfield.Field, name string) string {
 	var members []string
-	for _, f := range jobfield.All(owners[t]) {
+	for _, f := range rows {
 		if f.Name == name {
 			return f.Description()
 		}
