@@ -261,8 +261,8 @@ func (c *scriptCheck) wordOf(parts []syntax.WordPart) word {
 			text.WriteString(quoted.text)
 			expands = expands || quoted.unknown
 		case *syntax.ParamExp:
-			if value := c.constantOf(part); text.Len()+len(value.text) <= maxConstant {
-				text.WriteString(value.text)
+			if value := c.constantOf(part); text.Len()+len(value) <= maxConstant {
+				text.WriteString(value)
 			}
 			expands = true // even if the variable is empty, because another branch may have assigned it
 		default:
@@ -273,20 +273,19 @@ func (c *scriptCheck) wordOf(parts []syntax.WordPart) word {
 }
 
 // constantOf returns the result of an expansion, which is the variable's latest assignment or its default.
-func (c *scriptCheck) constantOf(e *syntax.ParamExp) word {
+// It returns "" if the result is unknown.
+func (c *scriptCheck) constantOf(e *syntax.ParamExp) string {
 	if e.Param == nil || usesAlternative(e) {
-		return word{unknown: true}
+		return ""
 	}
-	value, assigned := c.constants[e.Param.Value]
+	value := c.constants[e.Param.Value]
 	switch {
 	case changesValue(e) && !value.isKnownProgram(): // ${DB##*/} probably still names the program
-		return word{unknown: true}
+		return ""
 	case value.text == "" && e.Exp != nil && e.Exp.Op == syntax.DefaultUnsetOrNull && e.Exp.Word != nil:
-		return c.wordOf(e.Exp.Word.Parts)
-	case !assigned:
-		return word{unknown: true}
+		return c.wordOf(e.Exp.Word.Parts).text
 	}
-	return value
+	return value.text
 }
 
 // changesValue reports whether the expansion of a variable that is not empty can differ from its value.
