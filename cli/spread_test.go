@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/backend/memory"
@@ -71,7 +71,7 @@ func TestFourPodJobsJudgeSpread(t *testing.T) {
 			pods.Go(func() {
 				belfry(fmt.Sprintf("pod --backend test://pods --name pod-%d --evidence %s --for 30s --settle 10s %s", i, dir, flags))
 			})
-			time.Sleep(100 * time.Millisecond) // the pods connect in order
+			synctest.Wait() // the pods connect in order
 		}
 		pods.Wait()
 		belfry("analyze " + dir)
