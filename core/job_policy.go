@@ -87,7 +87,7 @@ type Retry struct {
 	Max    int           `json:"max,omitempty"`    // maximum number of retries after the first attempt, at most 1,000; 0 means none in a [Job], but [DefaultTaskRetries] in a [Task]
 	Delay  time.Duration `json:"delay,omitempty"`  // delay before the first retry; 0 means 10 s
 	Cap    time.Duration `json:"cap,omitempty"`    // maximum delay; 0 means 1 h, or Delay if that is longer
-	Jitter float64       `json:"jitter,omitempty"` // fraction by which a delay may vary, 0 to 1; 0 means 0.1
+	Jitter float64       `json:"jitter,omitempty"` // fraction by which a delay may vary, 0 to 1; 0 means 0.1, and -1 means none
 }
 
 // MarshalJSON encodes the policy with durations as strings such as "1m30s".

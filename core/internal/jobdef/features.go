@@ -37,6 +37,7 @@ type feature struct {
 var features = withFieldFeatures([]feature{
 	{name: "literal-body", since: listing, handler: httpHandler, used: payloadHas("literal_body")},
 	{name: "literal-stdin", since: listing, handler: execHandler, used: payloadHas("literal_stdin")},
+	{name: "no-retry-jitter", since: listing, used: func(j *Job) bool { return j.Retry.Jitter == noRetryJitter }},
 
 	{name: "union", since: version4, timing: true, used: func(j *Job) bool { return j.Schedule.IsUnion() }},
 	{name: "after-completion", since: version4, timing: true, used: (*Job).AfterCompletion},

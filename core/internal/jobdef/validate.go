@@ -128,8 +128,8 @@ func (c *jobValidator) policies(job Job) {
 	c.Within("retry.max", job.Retry.Max, 0, 1000)
 	c.Between("retry.delay", job.Retry.Delay, 0, validate.MaxDuration)
 	c.Between("retry.cap", job.Retry.Cap, 0, validate.MaxDuration)
-	if job.Retry.Jitter < 0 || job.Retry.Jitter > 1 || math.IsNaN(job.Retry.Jitter) {
-		c.Field("retry.jitter", fmt.Sprintf("%v is out of range", job.Retry.Jitter), "use 0 to 1")
+	if jitter := job.Retry.Jitter; jitter < 0 && jitter != noRetryJitter || jitter > 1 || math.IsNaN(jitter) {
+		c.Field("retry.jitter", fmt.Sprintf("%v is out of range", jitter), "use 0 to 1, or -1 for no jitter")
 	}
 }
 

@@ -115,7 +115,7 @@ var table = []Section{
 		},
 		{
 			Name: "retry.jitter", Of: Jobs | Tasks, Label: "Retry jitter", Example: `0.25`, Needs: Nothing, RunWith: Copied,
-			Help:    "The {fraction} by which each retry delay can vary, at most 1. A value of 0 selects the default.",
+			Help:    "The {fraction} by which each retry delay can vary, at most 1. A value of 0 selects the default, and -1 switches jitter off.",
 			Default: "0.1",
 		},
 		{
