@@ -229,7 +229,8 @@ func (a *syncAttempt) warnOfLostPauses(ctx context.Context, ids []string) {
 	if len(ids) == 0 || a.declaration.opts.KeepRemoved {
 		return
 	}
-	cmp.Or(a.scheduler.opts.Logger, slog.Default()).WarnContext(ctx, prunetext.LostPauses,
+	const message = prunetext.LostPauses // sloglint does not recognize another package's constant
+	cmp.Or(a.scheduler.opts.Logger, slog.Default()).WarnContext(ctx, message,
 		slog.String("set", a.name), slog.Int("jobs", len(ids)), slog.Any("ids", loggedIDs(ids)))
 }
 
