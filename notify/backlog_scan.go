@@ -94,22 +94,26 @@ func (s *summary) noticeFor(r *Receiver, tasks []core.JobStatus, x *snapshot) *N
 // noticeAbout returns the backlog's notice with the given task as its example, or nil if that task does
 // not have the problem.
 func (s *summary) noticeAbout(task *core.JobStatus, x *snapshot) *Notice {
-	notice := s.Notice
+	notice, wait := s.Notice, s.backlog
 	if s.backlog.Kind == health.TasksFailing {
-		p := x.WithFailingExample(*s.backlog, task) // the error of the first example may belong to another team
-		if p == nil {
+		if p := x.WithFailingExample(*s.backlog, task); p != nil { // the error of the first example may belong to another team
+			notice.Problem = explain.Printable(p.Cause)
+			notice.Remedy = p.Remedy
+			notice.Output = endOfOutput(explain.LastFailedAttempt(task))
+			return &notice
+		}
+		wait = s.backlog.Backlog // the task may be waiting behind the failing ones
+		if wait == nil || !isSelected(wait) {
 			return nil
 		}
-		notice.Problem = explain.Printable(p.Cause)
-		notice.Remedy = p.Remedy
-		notice.Output = endOfOutput(explain.LastFailedAttempt(task))
-		return &notice
+		notice.Remedy = wait.Remedy
+		notice.Output = ""
 	}
 
 	if due := health.DueTime(task); due.IsZero() || x.Now.Sub(due) <= core.OverdueAfter { // an urgent task passes the backlog
 		return nil
 	}
-	notice.Problem = fmt.Sprintf("at least %d due, including %s: %s", s.Tasks, task.ID, explain.Brief(s.backlog.Cause))
+	notice.Problem = fmt.Sprintf("at least %d due, including %s: %s", wait.Count, task.ID, explain.Brief(wait.Cause))
 	return &notice
 }
 

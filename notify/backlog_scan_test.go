@@ -108,6 +108,40 @@ func TestFailingAttemptsReachEveryTeam(t *testing.T) {
 	}
 }
 
+// The failing tasks of the team "shop" take all workers, so the task of the team "billing" never starts.
+func TestBacklogBehindFailingTasksReachesItsTeam(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		store := memory.New()
+		work := func(_ context.Context, run core.Run) error {
+			<-time.After(10 * time.Second)
+			return errors.New("cannot send " + run.Job)
+		}
+		r := teamRig(t, store, func(s *core.Scheduler) { s.Handle("mail", work) })
+		strict, err := core.New(store, &core.Options{OnEvent: func(core.Event) {}, Concurrency: 1, QueueMaxWaits: map[string]time.Duration{"default": 2 * time.Minute}})
+		r.must(err)
+		strict.Handle("mail", work)
+		runPod(t, strict)
+
+		for i := range 100 {
+			r.enqueueTask(core.Task{ID: fmt.Sprint("shop/", i), Handler: "mail", Retry: core.Retry{Max: 100, Delay: time.Second, Cap: time.Second}})
+		}
+		r.checkFor(time.Minute)
+		r.enqueueTask(core.Task{ID: "billing/1", Handler: "mail", Priority: -1})
+		r.checkFor(6 * time.Minute)
+
+		if len(r.got["billing"]) == 0 || len(r.got["quiet"]) != 0 {
+			t.Errorf("the waiting team got %d notices and the team without tasks %d, want some and none", len(r.got["billing"]), len(r.got["quiet"]))
+		}
+		for _, notice := range r.got["billing"] {
+			text := notice.Problem + notice.Remedy + notice.Output
+			if !strings.Contains(notice.Problem, "due, including mail~billing/1") || strings.Contains(text, "shop/") {
+				t.Errorf("the notice must describe only the team's own task: %+v", notice)
+			}
+		}
+	})
+}
+
 // A watchedStore counts the reads of the task with the ID "shop/watched".
 type watchedStore struct {
 	*memory.Store

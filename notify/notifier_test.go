@@ -74,6 +74,12 @@ func startPod(t *testing.T, store core.Store, broken func() bool, handle func(*c
 	if handle != nil {
 		handle(s)
 	}
+	return runPod(t, s)
+}
+
+// runPod runs a scheduler until the test ends.
+func runPod(t *testing.T, s *core.Scheduler) *core.Scheduler {
+	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(ctx) }()

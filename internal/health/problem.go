@@ -51,6 +51,7 @@ type Problem struct {
 	Attempt *core.Outcome   // the latest one, if a job is failing although it has retries left
 	Pod     *core.Pod       // set in AreaPods
 	Jobs    []string        // jobs whose runs a silent pod holds
+	Backlog *Problem        // the wait of the same tasks, which is not listed if their failures explain it
 }
 
 // IsSevere reports whether the severity is [Severe].

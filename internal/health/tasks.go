@@ -39,8 +39,10 @@ func (c *Cluster) TaskProblems() []Problem {
 		switch i := slices.IndexFunc(found, func(other Problem) bool { return other.Subject == p.Subject }); {
 		case i < 0:
 			found = append(found, *p)
-		case !found[i].IsSevere(), p.Kind == TasksUnserved: // otherwise the failures explain the backlog
+		case !found[i].IsSevere(), p.Kind == TasksUnserved:
 			found[i] = *p
+		default:
+			found[i].Backlog = p
 		}
 	}
 	found = slices.Concat(found, c.blockedGroups(), c.oldTasks())
