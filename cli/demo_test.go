@@ -57,7 +57,7 @@ func TestDemoCounts(t *testing.T) {
 					return stallingStore{store.Connect(), stalled, c.before, c.after}, nil
 				}
 				var out syncBuffer
-				args := []string{"demo", "--backend", "test://demo", "--jobs", "5", "--every", "1s", "--for", "5s", "--http", "", "--evidence", t.TempDir()}
+				args := []string{"demo", "--backend", "test://demo", "--every", "1s", "--for", "5s", "--http", "", "--evidence", t.TempDir()}
 				code := Main(t.Context(), args, Config{Backends: backend.Openers{"test": open}, Stdout: &out, Stderr: &out})
 				if code != ExitOK || !stalled.Load() || !strings.Contains(out.String(), c.want) {
 					t.Errorf("exit code %d, want %q:\n%s", code, c.want, &out)

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,17 +21,18 @@ type starvingStore struct{ core.Store }
 
 func (starvingStore) Due(context.Context, core.DueQuery) ([]core.Record, error) { return nil, nil }
 
-// testSpread runs a workload in simulated time, on healthy pods and with the second connection to
-// the store starved. The workload runs its commands with belfry, and the last one must print a report.
+// testSpread runs a workload in simulated time, on healthy pods and with the second and third
+// connections to the store starved. The workload runs its commands with belfry, and the last one must
+// print a report.
 func testSpread(t *testing.T, workload func(belfry func(command string), dir string)) {
 	t.Helper()
 	for name, c := range map[string]struct {
-		starved int64 // the number of the connection, or 0
+		starved []int64 // the numbers of the connections
 		code    int
 		want    string
 	}{
-		"healthy": {0, ExitOK, "PASS: Every pod took part (4)"},
-		"starved": {2, ExitFailed, "FAIL: Pods that took no part (1)"},
+		"healthy": {nil, ExitOK, "PASS: No duplicate executions"},
+		"starved": {[]int64{2, 3}, ExitFailed, "FAIL: Pods that took no part"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -38,7 +40,7 @@ func testSpread(t *testing.T, workload func(belfry func(command string), dir str
 				store := memory.New()
 				var connections, code atomic.Int64
 				open := func(context.Context, string) (core.Store, error) {
-					if connections.Add(1) == c.starved {
+					if slices.Contains(c.starved, connections.Add(1)) {
 						return starvingStore{store.Connect()}, nil
 					}
 					return store.Connect(), nil
@@ -46,7 +48,7 @@ func testSpread(t *testing.T, workload func(belfry func(command string), dir str
 				var out syncBuffer
 				config := Config{Backends: backend.Openers{"test": open}, Stdout: &out, Stderr: &out}
 				workload(func(command string) { code.Store(int64(Main(t.Context(), strings.Fields(command), config))) }, t.TempDir())
-				if text := out.String(); int(code.Load()) != c.code || !strings.Contains(text, c.want) || !strings.Contains(text, "No trigger missing (72 due)") {
+				if text := out.String(); int(code.Load()) != c.code || !strings.Contains(text, c.want) || !strings.Contains(text, "No trigger missing (30 due)") {
 					t.Errorf("exit code %d, want %d and %q:\n%s", code.Load(), c.code, c.want, text)
 				}
 			})
@@ -54,7 +56,7 @@ func testSpread(t *testing.T, workload func(belfry func(command string), dir str
 	}
 }
 
-// TestDemoJudgesSpread checks that the default demo has enough triggers to detect a starved pod.
+// TestDemoJudgesSpread checks that the default demo has enough triggers to detect two starved pods.
 func TestDemoJudgesSpread(t *testing.T) {
 	t.Parallel()
 	testSpread(t, func(belfry func(string), dir string) {

@@ -1,4 +1,4 @@
-# The four-pod test on etcd. Four pods share one store and run 12 jobs every five seconds. The
+# The four-pod test on etcd. Four pods share one store and run five jobs every five seconds. The
 # pods exit with status 0 after about 30 seconds. The analyzer checks their execution logs.
 #
 #   docker compose -f compose/etcd.yml up --build

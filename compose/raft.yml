@@ -1,5 +1,5 @@
 # The four-pod test on embedded Raft. Four pods replicate the store among themselves, with no
-# external server, and run 12 jobs every five seconds. The pods exit with status 0 after about 30
+# external server, and run five jobs every five seconds. The pods exit with status 0 after about 30
 # seconds. The analyzer checks their execution logs.
 #
 #   docker compose -f compose/raft.yml up --build

@@ -20,12 +20,9 @@ readonly file=compose/$backend.yml
 readonly project=belfry-test-$backend-$$
 export BELFRY_IMAGE=belfry:test
 
-# The number of jobs in jobs.yaml.
-readonly jobs=12
-
-# Expect about six executions of each job. The analyzer checks each fire time, so this range only
-# proves that the run had its full length.
-readonly least=$((5 * jobs)) most=$((7 * jobs))
+# Expect about 30 executions. The analyzer checks each fire time, so this range only proves that the
+# run had its full length.
+readonly least=25 most=35
 
 say() { printf '%s: %s\n' "$backend" "$*"; }
 die() { say "$*" >&2; exit 1; }
@@ -118,14 +115,16 @@ analyze() {
 	[[ $(total) -ge 1 ]] || die "$title: the report counts no executions"
 }
 
-# complete checks that the report covers a full-length run of every job, spread over all four pods.
+# complete checks that the report covers a full-length run of every job, spread over the pods. A hash
+# assigns the runs, and with 30 runs it leaves one pod without any in about 1 of 1,400 tests. Two idle
+# pods are too unlikely to happen by chance, and check_sharing requires all four pods to take a turn.
 complete() {
 	local n busy job
 	n=$(total)
 	((n >= least && n <= most)) || die "$n executions, want $least to $most"
-	for ((job = 0; job < jobs; job++)); do wants "✓ job-$job: "; done
+	for job in 0 1 2 3 4; do wants "✓ job-$job: "; done
 	busy=$({ grep -oE 'scheduler-(leader|1|2|3): [1-9][0-9]* times' "$scratch/report" || true; } | cut -d: -f1 | sort -u | wc -l)
-	((busy == 4)) || die "only $busy of the four pods ran jobs"
+	((busy >= 3)) || die "only $busy of the four pods ran jobs"
 }
 
 # no_duplicates MIN checks the execution logs independently of the analyzer. They must contain at
@@ -162,12 +161,12 @@ check_http() {
 	local address job
 	address=$(compose port scheduler-leader 8080) || die "port scheduler-leader 8080: exit $?"
 	await "the leader is ready" get readyz
-	await "the API lists $jobs jobs" prints "\"total\":$jobs\\b" get api/v1/jobs
+	await "the API lists five jobs" prints '"total":5\b' get api/v1/jobs
 	await "the API lists four pods" names_four_pods name get api/v1/pods
-	for ((job = 0; job < jobs; job++)); do
+	for job in 0 1 2 3 4; do
 		await "job-$job has succeeded" prints '"kind":"succeeded"' get "api/v1/jobs/job-$job/runs?kind=succeeded&limit=1"
 	done
-	say "HTTP API: ready, $jobs successful jobs, four pods"
+	say "HTTP API: ready, five successful jobs, four pods"
 }
 
 # belfry runs a belfry command in a pod's container. It avoids Compose, which is slow to start.

@@ -87,13 +87,14 @@
 //   - Readability. Every line must be valid, except that a killed pod may leave a truncated last
 //     line. The trigger of a truncated line counts as missing.
 //
-// A hash assigns triggers to pods, so n triggers leave one of p healthy pods idle with a probability
-// of at most p * (1-1/p)^n. An idle pod is a violation only if that probability is at most one in a
-// million, which takes 21 triggers for 2 pods, 53 for 4, 120 for 8 and 1,142 for 64. Triggers count
-// only if they were due after the pod started. Triggers in the same second and the same stripe (one
-// of 64 shards of the jobs) count once, because they go to the same pod. The bound does not cover
-// more than 8 pods under a load of 500 or more triggers per pod and second, at which the assignment
-// changes only once a minute.
+// A hash assigns triggers to pods, so n triggers leave one of p healthy pods idle with a
+// probability of at most p * (1-1/p)^n. An idle pod is a violation only if that probability is at
+// most one in a million, which takes 21 triggers for 2 pods, 53 for 4, 120 for 8 and 1,142 for 64.
+// Several idle pods are less likely, so 23 triggers are enough to report two of four pods. Triggers
+// count only if they were due after the pod started. Triggers in the same second and the same
+// stripe (one of 64 shards of the jobs) count once, because they go to the same pod. The bound does
+// not cover more than 8 pods under a load of 500 or more triggers per pod and second, at which the
+// assignment changes only once a minute.
 //
 // The fire times of an "after completion" schedule are not known in advance. Such a job must be
 // executed at least once, and its fire times must be at least one interval apart. The checker cannot

@@ -17,8 +17,8 @@ const period = 5 * time.Second
 // after is a time at which all fire times of cleanRun are due.
 var after = base.Add(time.Minute)
 
-// cleanRun returns a test run on four pods, with five jobs that each fire six times, every five
-// seconds.
+// cleanRun returns the test run of the four-pod test: five jobs that each fire six times, every
+// five seconds.
 func cleanRun() Run {
 	r := Run{ID: "r1", Started: base.Add(-2 * time.Second), Pods: 4}
 	for i := range 5 {

@@ -3,6 +3,7 @@ package evidence
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -19,15 +20,18 @@ type assignment struct {
 	second int64 // Unix time
 }
 
-// assignmentsNeeded returns the number of assignments from which an idle pod is a violation. One
-// assignment misses a given pod with probability 1-1/pods, so n assignments leave some pod idle with
-// a probability of at most pods * (1-1/pods)^n (the union bound).
-func assignmentsNeeded(pods int) int {
-	if pods <= 1 {
+// assignmentsNeeded returns the number of assignments from which the given number of idle pods is a
+// violation. One assignment misses a given set of that many pods with probability 1-idle/pods, so n
+// assignments miss some set with a probability of at most sets * (1-idle/pods)^n (the union bound).
+func assignmentsNeeded(pods, idle int) int {
+	if idle < 1 || idle >= pods {
 		return 1
 	}
-	p := float64(pods)
-	return int(math.Ceil(math.Log(maxFalseFailure/p) / math.Log(1-1/p)))
+	logSets := 0.0
+	for i := range idle {
+		logSets += math.Log(float64(pods-i) / float64(i+1))
+	}
+	return int(math.Ceil((math.Log(maxFalseFailure) - logSets) / math.Log(1-float64(idle)/float64(pods))))
 }
 
 // stripeOf returns the stripe of a job's record.
@@ -45,22 +49,30 @@ func countAssignments(records []Record, from, to time.Time) int {
 	return len(seen)
 }
 
-// checkSpread reports a pod that executed nothing, unless chance can explain it. It considers only
-// the triggers that became due after the pod started.
+// checkSpread reports the pods that executed nothing, unless chance can explain it. It considers only
+// the triggers that became due after those pods started.
 func (rep *Report) checkSpread(run *Run, records []Record) {
-	needed := assignmentsNeeded(max(rep.PodCount, run.Pods))
+	pods := max(rep.PodCount, run.Pods)
 	settled := rep.Now.Add(-rep.Settle) // a pod may still be executing a later trigger
-	rep.SpreadRequired = countAssignments(records, time.Time{}, settled) >= needed
-	if !rep.SpreadRequired {
-		return
-	}
-	for _, f := range rep.Idle {
-		if n := countAssignments(records, f.Opened, settled); n >= needed {
+	total := countAssignments(records, time.Time{}, settled)
+	rep.SpreadRequired = total >= assignmentsNeeded(pods, 1)
+
+	idle := slices.SortedStableFunc(slices.Values(rep.Idle), func(a, b IdleFile) int { return a.Opened.Compare(b.Opened) })
+	for ; len(idle) > 0; idle = idle[:len(idle)-1] { // the latest pod may have started too late to count
+		n := countAssignments(records, idle[len(idle)-1].Opened, settled)
+		if n < assignmentsNeeded(pods, len(idle)) {
+			continue
+		}
+		for _, f := range idle {
 			detail := fmt.Sprintf("the pod of %s started at %s and executed nothing, while other pods executed at least %d triggers", f.File, stamp(f.Opened), n)
 			rep.violate(Violation{Check: CheckSpread, Files: []string{f.File}, Detail: detail})
 		}
+		break
 	}
-	if run.Pods > rep.PodCount {
+
+	// Even an idle pod announces itself, so chance cannot explain a pod without a file. The lowest
+	// threshold only gives the pods time to start.
+	if run.Pods > rep.PodCount && total >= assignmentsNeeded(pods, pods-1) {
 		rep.violate(Violation{Check: CheckSpread, Detail: fmt.Sprintf("%d of %d pods executed anything", rep.PodCount-len(rep.Idle), run.Pods)})
 	}
 }

@@ -11,23 +11,27 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// A workload describes a test run in which all pods but one share the triggers.
+// A workload describes a test run in which all pods but one, and any further idle pods, share the triggers.
 type workload struct {
 	pods, jobs    int
 	every, length time.Duration
-	idleOpened    time.Duration // when the idle pod started, relative to just before the first fire time
+	moreIdle      []time.Duration // like idleOpened, for each further idle pod
+	idleOpened    time.Duration   // when the idle pod started, relative to just before the first fire time
 }
 
 // log returns the execution log of the workload.
 func (w workload) log() *Evidence {
 	run := Run{ID: "r1", Started: base.Add(-2 * time.Second)}
 	ev := &Evidence{Idle: []IdleFile{{File: "idle-s9.jsonl", Opened: base.Add(w.idleOpened - time.Millisecond)}}}
+	for i, opened := range w.moreIdle {
+		ev.Idle = append(ev.Idle, IdleFile{File: fmt.Sprintf("idle%d-s%[1]d.jsonl", i), Opened: base.Add(opened - time.Millisecond)})
+	}
 	for i := range w.jobs {
 		job := Job{Job: fmt.Sprint("job-", i), Schedule: core.Every(w.every).String(), From: base, To: base.Add(w.length - time.Millisecond), Attempts: 1}
 		run.Jobs = append(run.Jobs, job)
 		for fire := job.From; !fire.After(job.To); fire = fire.Add(w.every) {
 			n := len(ev.Executions)
-			pod := fmt.Sprint("p", n%(w.pods-1))
+			pod := fmt.Sprint("p", n%(w.pods-len(ev.Idle)))
 			ev.Executions = append(ev.Executions, Record{File: pod + ".jsonl", Line: n + 1, Execution: Execution{
 				Job: job.Job, Fire: fire, Start: fire, End: fire, Pod: pod, Session: "s-" + pod, Attempt: 1, Token: uint64(n + 1),
 			}})
@@ -37,9 +41,10 @@ func (w workload) log() *Evidence {
 	return ev
 }
 
-// fourPodTest is the workload of compose/jobs.yaml and of the default demo, with one pod idle.
-func fourPodTest() workload {
-	return workload{pods: 4, jobs: 12, every: period, length: 30 * time.Second}
+// fourPodTest is the workload of compose/jobs.yaml and of the default demo, with at least one
+// pod idle.
+func fourPodTest(moreIdle ...time.Duration) workload {
+	return workload{pods: 4, jobs: 5, every: period, length: 30 * time.Second, moreIdle: moreIdle}
 }
 
 func TestIdlePod(t *testing.T) {
@@ -48,18 +53,19 @@ func TestIdlePod(t *testing.T) {
 		workload workload
 		fails    bool
 	}{
-		"the four-pod test":              {fourPodTest(), true},
-		"one fire time less":             {workload{pods: 4, jobs: 12, every: period, length: 25 * second}, true},
-		"30 triggers on 4 pods":          {workload{pods: 4, jobs: 5, every: period, length: 30 * second}, false},
-		"just too few for 4 pods":        {workload{pods: 4, jobs: 1, every: second, length: 52 * second}, false},
-		"just enough for 4 pods":         {workload{pods: 4, jobs: 1, every: second, length: 53 * second}, true},
-		"7 triggers for each of 64 pods": {workload{pods: 64, jobs: 1, every: second, length: 448 * second}, false},
-		"just enough for 64 pods":        {workload{pods: 64, jobs: 1, every: second, length: 1142 * second}, true},
-		"many fire times in one second":  {workload{pods: 4, jobs: 1, every: 10 * time.Millisecond, length: 2 * second}, false},
-		"many jobs in each stripe":       {workload{pods: 48, jobs: 2000, every: second, length: second}, false},
-		"the pod started in time":        {workload{pods: 4, jobs: 1, every: second, length: 60 * second, idleOpened: 7 * second}, true},
-		"the pod started too late":       {workload{pods: 4, jobs: 1, every: second, length: 60 * second, idleOpened: 8 * second}, false},
-		"the pod started after the run":  {workload{pods: 4, jobs: 1, every: second, length: 60 * second, idleOpened: time.Hour}, false},
+		"one idle pod in the four-pod test": {fourPodTest(), false},
+		"two idle pods":                     {fourPodTest(0), true},
+		"the second idle pod started late":  {fourPodTest(20 * second), false},
+		"a third idle pod started late":     {fourPodTest(0, 29*second), true},
+		"just too few for 4 pods":           {workload{pods: 4, jobs: 1, every: second, length: 52 * second}, false},
+		"just enough for 4 pods":            {workload{pods: 4, jobs: 1, every: second, length: 53 * second}, true},
+		"7 triggers for each of 64 pods":    {workload{pods: 64, jobs: 1, every: second, length: 448 * second}, false},
+		"just enough for 64 pods":           {workload{pods: 64, jobs: 1, every: second, length: 1142 * second}, true},
+		"many fire times in one second":     {workload{pods: 4, jobs: 1, every: 10 * time.Millisecond, length: 2 * second}, false},
+		"many jobs in each stripe":          {workload{pods: 48, jobs: 2000, every: second, length: second}, false},
+		"the pod started in time":           {workload{pods: 4, jobs: 1, every: second, length: 60 * second, idleOpened: 7 * second}, true},
+		"the pod started too late":          {workload{pods: 4, jobs: 1, every: second, length: 60 * second, idleOpened: 8 * second}, false},
+		"the pod started after the run":     {workload{pods: 4, jobs: 1, every: second, length: 60 * second, idleOpened: time.Hour}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rep := Check(c.workload.log(), base.Add(2*time.Hour), nil)
@@ -70,7 +76,7 @@ func TestIdlePod(t *testing.T) {
 				return
 			}
 			expectOnly(t, rep, CheckSpread)
-			if text := textOf(t, rep); !rep.SpreadRequired || !strings.Contains(text, ": 0 times\n") {
+			if text := textOf(t, rep); !strings.Contains(text, "FAIL: Pods that took no part") || !strings.Contains(text, ": 0 times\n") {
 				t.Errorf("the idle pod is not listed:\n%s", text)
 			}
 		})
@@ -101,13 +107,18 @@ func TestSpreadIgnoresRecentTriggers(t *testing.T) {
 // most one of a million test runs.
 func TestAssignmentsNeeded(t *testing.T) {
 	for pods, want := range map[int]int{0: 1, 1: 1, 2: 21, 3: 37, 4: 53, 8: 120, 16: 258, 64: 1142} {
-		if got := assignmentsNeeded(pods); got != want {
+		if got := assignmentsNeeded(pods, 1); got != want {
 			t.Errorf("%d pods need %d assignments, want %d", pods, got, want)
+		}
+	}
+	for idle, want := range map[int]int{2: 23, 3: 11, 4: 1} {
+		if got := assignmentsNeeded(4, idle); got != want {
+			t.Errorf("%d idle pods of 4 need %d assignments, want %d", idle, got, want)
 		}
 	}
 	for pods := 2; pods <= 1000; pods++ {
 		falseFailure := func(n int) float64 { return float64(pods) * math.Pow(1-1/float64(pods), float64(n)) }
-		if n := assignmentsNeeded(pods); falseFailure(n) > 1e-6 || falseFailure(n-1) <= 1e-6 {
+		if n := assignmentsNeeded(pods, 1); falseFailure(n) > 1e-6 || falseFailure(n-1) <= 1e-6 {
 			t.Errorf("%d pods need %d assignments, which fail with probability %g", pods, n, falseFailure(n))
 		}
 	}

@@ -1,5 +1,5 @@
 # The migration test: three fleets of four pods, on Raft, Redis and etcd. The Raft pods start with the
-# 12 jobs of the four-pod test, and the other fleets wait on standby. test.sh moves the jobs from Raft
+# five jobs of the four-pod test, and the other fleets wait on standby. test.sh moves the jobs from Raft
 # to Redis, to etcd and back to Raft while they fire.
 
 x-pod: &pod

@@ -13,7 +13,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 readonly project=belfry-test-migration-$$
 readonly raft=raft://:a-secret-for-the-migration-test-alone@raft-1:7000,raft-2:7000,raft-3:7000,raft-4:7000
 readonly redis=redis://redis:6379 etcd=etcd://etcd:2379
-readonly jobs=12
+readonly jobs=5
 export BELFRY_IMAGE=belfry:test
 
 say() { printf 'migration: %s\n' "$*"; }

@@ -21,7 +21,7 @@ import (
 func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "demo",
-		Usage: "run four pods and 12 jobs for 30 seconds, then verify the runs",
+		Usage: "run four pods and five jobs for 30 seconds, then verify the runs",
 		Description: `All pods run in this process. By default they form a temporary Raft cluster, so no server is needed.
 With another --backend, the demo deletes its jobs when it ends. Each handler records its run, and
 the final report compares these records with the expected fire times.
@@ -37,7 +37,7 @@ the demo prints one line per run. Press Ctrl-C to stop it.
   belfry demo --backend redis --evidence /tmp/evidence`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "pods", Value: 4, Usage: "`NUMBER` of pods (range: 1 to 64)"},
-			&cli.IntFlag{Name: "jobs", Value: 12, Usage: "`NUMBER` of jobs (range: 1 to 10000)"},
+			&cli.IntFlag{Name: "jobs", Value: 5, Usage: "`NUMBER` of jobs (range: 1 to 10000)"},
 			&cli.DurationFlag{Name: "every", Value: 5 * time.Second, Usage: "`DURATION` between the fire times of each job"},
 			&cli.DurationFlag{Name: "for", Value: 30 * time.Second, Usage: "`DURATION` of the period in which the demo's jobs fire"},
 			&cli.StringFlag{Name: "evidence", Usage: "keep the log of all runs in `DIR`; defaults to a temporary directory"},
