@@ -23,28 +23,49 @@ const (
 // prepareShutdown prepares the cluster for this member's shutdown. A member whose vote is needed
 // first waits for the pods that still have outcomes to write.
 func (n *node) prepareShutdown() {
+	// The flag is set before the other voters are polled. Of two voters that stop at the same time,
+	// at least one therefore sees that it cannot count on the other.
+	n.stopping.Store(true)
+	defer n.warnIfLast()
 	pods := newPodWatch()
-	switch {
-	case !n.stays() && n.pollVoters(n.voters()).survivesRemoval():
+	if !n.stays() && n.pollVoters(n.voters()).survivesRemoval() {
 		warnOfShrinking(n.log, &n.settings, n.servers())
-		if !n.leave() {
-			n.holdQuorum(pods)
-		}
-	case !n.settings.Stay && n.strandsPods(pods):
-		absent := n.pollVoters(n.voters()).unreachable
-		n.log.Warn("this member is leaving and removes the unreachable voters, because the other pods would lose the quorum; "+
-			"the cluster has fewer voters until these members restart", slog.Any("unreachable", absent))
-		if !n.leave(absent...) {
-			n.holdQuorum(pods)
-		}
-	default:
-		n.holdQuorum(pods)
-		if !n.stays() { // other voters may have left during the wait
-			n.leave()
+		n.leaveOrHold(pods, nil)
+		return
+	}
+
+	// A voter that finds no dependent pod must stop without a second poll. Otherwise it could wait for
+	// a voter that stops later, and then exit while that voter is leaving.
+	if serving := n.awaitPods(pods, holdForSignal); len(serving) > 0 {
+		if hasSuccessor := n.pollVoters(n.servers()).staying > 0; hasSuccessor && !n.settings.Stay {
+			n.log.Warn("the other pods would lose the quorum, so this member removes any unreachable voters and leaves; " +
+				"the cluster may have a single voter until the removed members restart")
+			n.leaveOrHold(pods, n.pollVoters(n.voters()).unreachable)
 			return
 		}
-		n.log.Info("this member remains in the cluster; if it will not return, run belfry raft remove with its address", slog.String("address", n.addr))
-		n.stepDown()
+		n.holdQuorum(pods)
+	}
+
+	if !n.stays() { // other voters may have left during the wait
+		n.leave(nil)
+		return
+	}
+	n.log.Info("this member remains in the cluster; if it will not return, run belfry raft remove with its address")
+	n.stepDown()
+}
+
+// leaveOrHold leaves the cluster, or otherwise waits for the pods that depend on this member.
+func (n *node) leaveOrHold(pods *podWatch, absent []string) {
+	if !n.leave(absent) {
+		n.holdQuorum(pods)
+	}
+}
+
+// warnIfLast warns if the listed members have left, because their operator expects any majority of
+// them to restart the cluster.
+func (n *node) warnIfLast() {
+	if others, isVoter := n.otherServers(n.voters()); isVoter && len(others) == 0 && n.settings.departure == stayIfPossible {
+		n.log.Warn("this member is the last voter, so only its directory has the current data, and the cluster cannot restart without it")
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -173,6 +174,29 @@ func TestStandbyOutlivesAllVoters(t *testing.T) {
 				})
 			})
 		})
+	}
+}
+
+// The second voter stops while the first is deciding. Whatever each of them sees, the third must
+// keep a quorum.
+func TestTwoVotersStopAtOnce(t *testing.T) {
+	for _, second := range []departure{stayIfPossible, leaveByDefault} {
+		for step := range 8 {
+			bubble.Test(t, func(t *testing.T) {
+				network := &slowNetwork{Network: testutil.NewPipeNetwork(), rate: 100_000} // a ping takes about a millisecond
+				f := startEmbeddedOn(t, network, []Settings{{departure: stayIfPossible}, {departure: stayIfPossible}, {departure: second}}, slowWork)
+				defer f.stopAll(0)
+				f.stop[clientPod]()
+				var stopping sync.WaitGroup
+				stopping.Go(f.stop[1])
+				sleep(t.Context(), time.Duration(step)*time.Millisecond)
+				stopping.Go(f.stop[2])
+				stopping.Wait()
+				if err := createOnce(t, f.stores[0], time.Minute, "after"); err != nil || len(f.stores[0].node.voters()) != 1 {
+					t.Errorf("step %d: the voters are %v, and a write returns %v", step, f.stores[0].node.voters(), err)
+				}
+			})
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/storage"
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
+	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -25,8 +26,13 @@ type embeddedFleet struct {
 	stop     []func() // drains the pod and closes its store
 }
 
-// startEmbedded completes the settings of the members, and starts the fleet.
 func startEmbedded(t *testing.T, members []Settings, work core.Handler) *embeddedFleet {
+	t.Helper()
+	return startEmbeddedOn(t, testutil.NewPipeNetwork(), members, work)
+}
+
+// startEmbeddedOn completes the settings of the members, and starts the fleet.
+func startEmbeddedOn(t *testing.T, network transport.Network, members []Settings, work core.Handler) *embeddedFleet {
 	t.Helper()
 	size := len(members) + 1
 	f := &embeddedFleet{
@@ -37,7 +43,6 @@ func startEmbedded(t *testing.T, members []Settings, work core.Handler) *embedde
 	for i := range members {
 		hosts = append(hosts, fmt.Sprint("127.0.0.1:", 7001+i))
 	}
-	network := testutil.NewPipeNetwork()
 	for i, s := range members {
 		s.Hosts, s.Logger, s.network = hosts, f.log, network
 		s.Listen, s.Advertise, s.disk = hosts[i], hosts[i], storage.NewMemory(fmt.Sprint("member", i))

@@ -21,7 +21,7 @@ const leaveTimeout = 5 * time.Second
 // count towards the quorum, and reports whether this member was removed. A leader transfers
 // leadership first. The last member stays. Each step reads the configuration again, because other
 // members may leave at the same time.
-func (n *node) leave(absent ...string) bool {
+func (n *node) leave(absent []string) bool {
 	n.leaving.Store(true)
 	ctx, cancel := context.WithTimeout(n.ctx, leaveTimeout)
 	defer cancel()

@@ -68,6 +68,7 @@ const (
 	discoveryInterval = 500 * time.Millisecond // polling interval while a member looks for its cluster
 	statusTimeout     = time.Second            // timeout of one status request or ping
 	commitTimeout     = 100 * time.Millisecond // Raft repeats a lost push of the commit index within twice this time
+	waitLogInterval   = 10 * time.Second       // how often a starting member logs why it is not ready
 	enqueueTimeout    = 10 * time.Second
 	maxAppendEntries  = 512 // maximum number of entries in one AppendEntries RPC
 	transportPool     = 4
@@ -209,10 +210,14 @@ func (n *node) raftAddr() hraft.ServerAddress { return membership.JoinAddr(strin
 // waitReady waits until this member is in the configuration and has applied the entries that were
 // committed when it joined.
 func (n *node) waitReady(ctx context.Context) error {
-	for {
+	for logged := time.Now(); ; {
 		err := n.checkCaughtUp(ctx)
 		if err == nil {
 			return nil
+		}
+		if time.Since(logged) >= waitLogInterval {
+			logged = time.Now()
+			n.log.Warn("this member is waiting for the cluster", slog.Any("error", err))
 		}
 		if !sleep(ctx, 10*time.Millisecond) {
 			return fmt.Errorf("stopped waiting to join the cluster through the hosts %v (%w): %w", n.settings.Hosts, ctx.Err(), err)
@@ -229,7 +234,7 @@ func (n *node) checkCaughtUp(ctx context.Context) error {
 	case joinErr != nil && !n.inConfiguration():
 		return fmt.Errorf("this member could not join the cluster: %w", *joinErr)
 	case l.id == "":
-		return errors.New("no leader is known; check that a majority of the voters is running and reachable")
+		return errors.New("no leader is known; check that a majority of the voters is running and reachable, including the member that stopped last")
 	case !n.inConfiguration():
 		return errors.New("the leader has not added this member yet")
 	case l.self && l.ready:

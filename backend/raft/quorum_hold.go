@@ -32,20 +32,10 @@ func (n *node) holdQuorum(pods *podWatch) {
 	}
 }
 
-// strandsPods reports whether stopping this voter would leave serving pods without a quorum, although
-// another member keeps running and could take over. It first waits for a voter that is restarting,
-// and for the stop signals of the other pods.
-func (n *node) strandsPods(pods *podWatch) bool {
-	return len(n.awaitPods(pods, holdForSignal)) > 0 && n.pollVoters(n.servers()).staying > 0
-}
-
 // awaitPods waits while the quorum depends on this voter and some pod is within its wait limit,
 // which is forBusy for a serving pod that runs handlers. It returns the pods that still depend on
 // this voter.
 func (n *node) awaitPods(pods *podWatch, forBusy time.Duration) (serving []string) {
-	// The flag is set before the other voters are polled. Of two voters that stop at the same time,
-	// at least one therefore sees that it cannot count on the other.
-	n.stopping.Store(true)
 	sessions := core.RecordLocker{Records: localRecords{n.fsm}}
 	for first := true; ; first = false {
 		all, err := sessions.Sessions(n.ctx)
@@ -62,7 +52,7 @@ func (n *node) awaitPods(pods *podWatch, forBusy time.Duration) (serving []strin
 			return overdue
 		}
 		if first {
-			n.log.Info("keeping the quorum until other pods have stored their outcomes", slog.Any("pods", waiting))
+			n.log.Info("keeping the quorum until other pods have stored their outcomes or another voter returns", slog.Any("pods", waiting))
 		}
 		if !sleep(n.ctx, holdPoll) {
 			return nil
@@ -159,9 +149,9 @@ func (n *node) pollVoters(voters []hraft.Server) voterPoll {
 			case err != nil, p.ID != string(s.ID):
 				poll.down++
 				poll.unreachable = append(poll.unreachable, string(s.ID))
-			case p.Stopping, p.NonVoter && s.Suffrage != hraft.Voter:
 			case p.Leaving:
 				poll.leaving++
+			case p.Stopping, p.NonVoter && s.Suffrage != hraft.Voter:
 			default:
 				poll.staying++
 			}

@@ -145,7 +145,7 @@ func (l *memberList) quorum() string {
 	case l.Unknown > 0 && l.Leader != "":
 		return text + fmt.Sprintf("; %d unknown, because the leader could not be queried from here", l.Unknown)
 	case l.Unknown > 0:
-		return text + fmt.Sprintf("; %d unknown: writes are blocked until a leader is elected, so start more voters; if they are permanently lost, see belfry raft recover --help", l.Unknown)
+		return text + fmt.Sprintf("; %d unknown: writes are blocked until a leader is elected, so start more voters, including the member that stopped last; if they are permanently lost, see belfry raft recover --help", l.Unknown)
 	case spare < 0:
 		return text + ": writes are blocked until more voters return; if they are permanently lost, see belfry raft recover --help"
 	case spare == 0 && l.Voters > 1:
