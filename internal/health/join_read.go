@@ -62,11 +62,16 @@ func ReadRequiredJobs(ctx context.Context, s JobReader, jobs []core.JobStatus, l
 		}
 		return nil
 	}
-	unlisted := slices.DeleteFunc(ids, func(id string) bool { return !unread[id] })
-	if err := readOnce(unlisted); err != nil {
+	unlisted := func(ids []string) []string {
+		return slices.DeleteFunc(ids, func(id string) bool { return !unread[id] })
+	}
+	if err := readOnce(unlisted(awaitedIDs(jobs))); err != nil {
 		return required, err
 	}
-	err := readOnce(required.needingDetails(jobs))
+	if err := readOnce(required.needingDetails(jobs)); err != nil {
+		return required, err
+	}
+	err := readOnce(unlisted(ids)) // the rest can only cause a notice, so it must not use up the limit
 	return required, err
 }
 
@@ -112,6 +117,22 @@ func (x *Judge) withDetails(j *core.JobStatus) *core.JobStatus {
 		detailed.Pending = read.Pending
 	}
 	return &detailed
+}
+
+// awaitedIDs returns the IDs of the jobs that can block a join among jobs, with duplicates. A join
+// with a time window can be blocked by any job that it requires.
+func awaitedIDs(jobs []core.JobStatus) []string {
+	var ids []string
+	for i := range jobs {
+		switch j := &jobs[i]; {
+		case j.Join == nil:
+		case j.RequiresWithin > 0:
+			ids = append(ids, j.Requires...)
+		default:
+			ids = append(ids, j.Join.Missing...)
+		}
+	}
+	return ids
 }
 
 // requiredIDs returns the IDs that the joins among jobs require, with duplicates.
