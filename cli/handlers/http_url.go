@@ -99,15 +99,11 @@ func (s urlSecret) changesStructure() bool {
 	return false
 }
 
-// displacesHost reports whether the host name's text before the secret would become user info, or
-// its text after the secret would leave the host name.
+// displacesHost reports whether the host name before the secret would become user info. Text that
+// has a colon is not judged, because it can be a user name whose password and host are the secret.
 func (s urlSecret) displacesHost() bool {
-	hostHasBegun := !strings.HasSuffix(s.before, "://") && !strings.HasSuffix(s.before, "@")
-	if hostHasBegun && strings.Contains(leadingAuthority(s.value), "@") {
-		return true
-	}
-	hostContinues := leadingAuthority(s.after) != "" && !s.mayStartQuery()
-	return hostContinues && strings.ContainsAny(s.value, "/?#")
+	host := s.before[strings.LastIndexAny(s.before, "/@")+1:]
+	return host != "" && !strings.Contains(host, ":") && strings.Contains(leadingAuthority(s.value), "@")
 }
 
 func (s urlSecret) cutsPath() bool {
