@@ -36,7 +36,7 @@ func (n *node) prepareShutdown() {
 
 	// A voter that finds no dependent pod must stop without a second poll. Otherwise it could wait for
 	// a voter that stops later, and then exit while that voter is leaving.
-	if serving := n.awaitPods(pods, holdForSignal); len(serving) > 0 {
+	if serving := n.awaitPods(pods, holdRule{forBusy: holdForSignal}); len(serving) > 0 {
 		if hasSuccessor := n.pollVoters(n.servers()).staying > 0; hasSuccessor && !n.settings.Stay {
 			n.log.Warn("the other pods would lose the quorum, so this member removes any unreachable voters and leaves; " +
 				"the cluster may have a single voter until the removed members restart")

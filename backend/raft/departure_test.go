@@ -200,6 +200,23 @@ func TestTwoVotersStopAtOnce(t *testing.T) {
 	}
 }
 
+func TestVoterLeavesWhileAClientDrains(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startEmbedded(t, listedMembers(3), slowWork)
+		defer f.stopAll(0)
+		f.runOn(clientPod)
+		var client sync.WaitGroup
+		defer client.Wait()
+		client.Go(f.stop[clientPod])
+		f.stop[0]()
+		start := time.Now()
+		f.stop[1]()
+		if took := time.Since(start); took > 10*time.Second {
+			t.Errorf("stopping the second voter took %v", took)
+		}
+	})
+}
+
 func TestOverlappingRestartsKeepThreeVoters(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startEmbedded(t, listedMembers(3), slowWork)

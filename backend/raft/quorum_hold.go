@@ -26,16 +26,21 @@ const (
 // holdQuorum delays the shutdown of a voter while the quorum depends on it and pods still have
 // outcomes to write. It returns at once if the other voters form a quorum, as in a rolling restart.
 func (n *node) holdQuorum(pods *podWatch) {
-	if serving := n.awaitPods(pods, holdForRuns); len(serving) > 0 {
+	if serving := n.awaitPods(pods, holdRule{forBusy: holdForRuns, forAll: true}); len(serving) > 0 {
 		n.log.Warn("stopping this member breaks the quorum while other pods are serving; restart this member before stopping them, or their outcomes are lost",
 			slog.Any("pods", serving))
 	}
 }
 
-// awaitPods waits while the quorum depends on this voter and some pod is within its wait limit,
-// which is forBusy for a serving pod that runs handlers. It returns the pods that still depend on
-// this voter.
-func (n *node) awaitPods(pods *podWatch, forBusy time.Duration) (serving []string) {
+// A holdRule limits the wait of a stopping voter.
+type holdRule struct {
+	forBusy time.Duration // the limit for a serving pod that is running handlers
+	forAll  bool          // wait until the limits of all pods have passed, and not only the first
+}
+
+// awaitPods waits while the quorum depends on this voter and the rule allows it. It returns the
+// serving pods that still depend on this voter.
+func (n *node) awaitPods(pods *podWatch, rule holdRule) (serving []string) {
 	sessions := core.RecordLocker{Records: localRecords{n.fsm}}
 	for first := true; ; first = false {
 		all, err := sessions.Sessions(n.ctx)
@@ -44,11 +49,11 @@ func (n *node) awaitPods(pods *podWatch, forBusy time.Duration) (serving []strin
 			return nil
 		}
 		voters := n.voters()
-		waiting, overdue := pods.dependents(all, len(voters), forBusy)
+		waiting, overdue := pods.dependents(all, len(voters), rule.forBusy)
 		if len(waiting)+len(overdue) == 0 || !n.pollVoters(voters).pivotal() {
 			return nil
 		}
-		if len(waiting) == 0 {
+		if len(waiting) == 0 || len(overdue) > 0 && !rule.forAll {
 			return overdue
 		}
 		if first {

@@ -126,7 +126,8 @@ func (s *Store) Addr() string {
 // again returns [core.ErrClosed].
 //
 // Closing the last Store that uses a Raft member also stops that member. The member leaves the
-// cluster unless [Settings.Stay] is set. Close never deletes the data directory.
+// cluster unless [Settings.Stay] is set or its URL lists it (see [ParseURL]). Close never deletes
+// the data directory.
 //
 // If the cluster would lose its quorum without this member, Close first waits for the other pods to
 // stop. It waits for as long as any pod is draining (finishing its runs before shutdown). If no pod
