@@ -127,7 +127,10 @@ func (p *HTTPPayload) fill(secrets *runSecrets) error {
 	if err != nil {
 		return err
 	}
-	p.URL, p.Headers, p.Body = address, secrets.fillAll(p.Headers), secrets.fillJSON(p.Body)
+	p.URL = address
+	p.Headers = secrets.fillAll(p.Headers)
+	p.Body = secrets.fillJSON(p.Body)
+
 	if isGiven(p.LiteralBody) {
 		if isGiven(p.Body) {
 			return payloadError("literal_body", "the payload also has a body", "remove one of the two fields")
