@@ -28,19 +28,20 @@ func (n *node) prepareShutdown() {
 	n.stopping.Store(true)
 	defer n.warnIfLast()
 	pods := newPodWatch()
-	if !n.stays() && n.pollVoters(n.voters()).survivesRemoval() {
+	if !n.stays() && n.pollMembers(n.voters()).survivesRemoval() {
 		warnOfShrinking(n.log, &n.settings, n.servers())
 		n.leaveOrHold(pods, nil)
 		return
 	}
 
-	// A voter that finds no dependent pod must stop without a second poll. Otherwise it could wait for
-	// a voter that stops later, and then exit while that voter is leaving.
+	// If awaitPods finds no dependent pod, this voter must not call holdQuorum. That call could wait
+	// for a voter that stops later, and then return while that voter needs this one's vote to leave.
 	if serving := n.awaitPods(pods, holdRule{forBusy: holdForSignal}); len(serving) > 0 {
-		if hasSuccessor := n.pollVoters(n.servers()).staying > 0; hasSuccessor && !n.settings.Stay {
+		poll := n.pollMembers(n.servers())
+		if hasSuccessor := poll.staying > 0; hasSuccessor && !n.settings.Stay {
 			n.log.Warn("the other pods would lose the quorum, so this member removes any unreachable voters and leaves; " +
 				"the cluster may have a single voter until the removed members restart")
-			n.leaveOrHold(pods, n.pollVoters(n.voters()).unreachable)
+			n.leaveOrHold(pods, poll.unreachable)
 			return
 		}
 		n.holdQuorum(pods)
@@ -61,8 +62,8 @@ func (n *node) leaveOrHold(pods *podWatch, absent []string) {
 	}
 }
 
-// warnIfLast warns if the listed members have left, because their operator expects any majority of
-// them to restart the cluster.
+// warnIfLast warns that the cluster cannot restart without this member, if it is the last voter. Only
+// a listed member warns, because its operator expects that any majority of the list is enough.
 func (n *node) warnIfLast() {
 	if others, isVoter := n.otherServers(n.voters()); isVoter && len(others) == 0 && n.settings.departure == stayIfPossible {
 		n.log.Warn("this member is the last voter, so only its directory has the current data, and the cluster cannot restart without it")

@@ -50,7 +50,7 @@ func (n *node) awaitPods(pods *podWatch, rule holdRule) (serving []string) {
 		}
 		voters := n.voters()
 		waiting, overdue := pods.dependents(all, len(voters), rule.forBusy)
-		if len(waiting)+len(overdue) == 0 || !n.pollVoters(voters).pivotal() {
+		if len(waiting)+len(overdue) == 0 || !n.pollMembers(voters).pivotal() {
 			return nil
 		}
 		if len(waiting) == 0 || len(overdue) > 0 && !rule.forAll {
@@ -132,13 +132,13 @@ func (p voterPoll) survivesRemoval() bool {
 	return p.total == 1 || p.staying+p.leaving > (p.total-1)/2
 }
 
-// pollVoters pings the given voters. The list may include standby members, which count as voters
-// unless they are configured never to vote.
-func (n *node) pollVoters(voters []hraft.Server) voterPoll {
+// pollMembers pings the given members. A standby member counts as a staying voter if it is up and
+// may be promoted.
+func (n *node) pollMembers(members []hraft.Server) voterPoll {
 	ctx, cancel := context.WithTimeout(n.ctx, statusTimeout)
 	defer cancel()
-	others, self := n.otherServers(voters)
-	poll := voterPoll{self: self, total: len(voters)}
+	others, self := n.otherServers(members)
+	poll := voterPoll{self: self, total: len(members)}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	for _, s := range others {
@@ -149,6 +149,7 @@ func (n *node) pollVoters(voters []hraft.Server) voterPoll {
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
+			case s.Suffrage != hraft.Voter && (err != nil || p.ID != string(s.ID)): // the quorum does not depend on it
 			case err != nil && ctx.Err() != nil:
 				poll.unreachable = append(poll.unreachable, string(s.ID))
 			case err != nil, p.ID != string(s.ID):
