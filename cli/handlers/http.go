@@ -116,8 +116,10 @@ func (h *HTTP) Run(ctx context.Context, run core.Run) error {
 		return err
 	}
 	forms := secrets.forms()
-	err = h.send(ctx, run, &p, secrets, newRedactor(run.Output(), forms))
-	return redactError(err, slices.Concat(forms, secrets.urlForms(p.URL)))
+	if err := h.send(ctx, run, &p, secrets, newRedactor(run.Output(), forms)); err != nil {
+		return redactError(err, slices.Concat(forms, secrets.urlForms(p.URL)))
+	}
+	return nil
 }
 
 // fill substitutes secrets into the URL, the headers and the body. Afterwards, Body holds the body
