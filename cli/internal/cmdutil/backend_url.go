@@ -45,5 +45,13 @@ func IsRaft(url string) bool {
 	return strings.EqualFold(scheme, "raft")
 }
 
+// isRaftMember reports whether address starts a Raft member, which has a data directory, rather than
+// a client.
+func isRaftMember(address string) bool {
+	_, query, _ := strings.Cut(address, "?")
+	values, _ := url.ParseQuery(query) // the valid parameters are returned despite an error
+	return IsRaft(address) && values.Has("dir")
+}
+
 // IsMemory reports whether url selects the in-memory backend.
 func IsMemory(url string) bool { return url == "memory" || strings.HasPrefix(url, "memory:") }

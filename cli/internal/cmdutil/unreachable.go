@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strings"
 	"syscall"
 
 	"github.com/belfry-io/belfry/backend"
@@ -43,7 +42,7 @@ func NewUnreachableError(url string, err error) error {
 func (u *UnreachableError) reason() string {
 	dns, named := errors.AsType[*net.DNSError](u.err)
 	switch {
-	case errors.Is(u.err, syscall.ECONNREFUSED) && IsRaft(u.url) && strings.Contains(u.url, "dir="):
+	case errors.Is(u.err, syscall.ECONNREFUSED) && isRaftMember(u.url):
 		return "connection refused; start the other members, including the one that stopped last, or correct the hosts in " + u.Setting
 	case errors.Is(u.err, syscall.ECONNREFUSED) && IsRaft(u.url):
 		return "connection refused; start a local pod with belfry pod --backend raft, or set another address in " + u.Setting
