@@ -12,7 +12,7 @@ import (
 var inheritedFields = sync.OnceValue(func() (indexes [][]int) {
 	for _, f := range jobfield.All(jobfield.Jobs | jobfield.Tasks) {
 		if f.RunWith == jobfield.Copied {
-			indexes = append(indexes, storedIndex(&f))
+			indexes = append(indexes, f.MustIndex(reflect.TypeFor[Job]()))
 		}
 	}
 	return indexes
@@ -35,19 +35,11 @@ func withFieldFeatures(declared []feature) (all []feature) {
 		if f.Needs == jobfield.Nothing || slices.ContainsFunc(declared, func(d feature) bool { return d.name == f.Needs }) {
 			continue
 		}
-		index := storedIndex(&f)
+		index := f.MustIndex(reflect.TypeFor[Job]())
 		used := func(j *Job) bool { return isSet(reflect.ValueOf(j).Elem().FieldByIndex(index)) }
 		all = append(all, feature{name: f.Needs, since: listing, jobsOnly: f.Of&jobfield.Tasks == 0, used: used})
 	}
 	return append(all, declared...)
-}
-
-func storedIndex(f *jobfield.Field) []int {
-	index := f.Index(reflect.TypeFor[Job]())
-	if index == nil {
-		panic("jobdef.Job has no field with the JSON name " + f.Name)
-	}
-	return index
 }
 
 // isSet reports whether the JSON encoding has a field with this value.

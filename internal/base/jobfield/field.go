@@ -5,6 +5,7 @@ package jobfield
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -129,6 +130,17 @@ func FlagName(name string) string {
 // Index returns the index sequence of the field in the struct type t, or nil if t lacks the field.
 func (f *Field) Index(t reflect.Type) []int { return indexOf(t, f.Name) }
 
+// MustIndex is like [Field.Index], but panics if t lacks the field, which means that a step of adding
+// the field is missing.
+func (f *Field) MustIndex(t reflect.Type) []int {
+	index := f.Index(t)
+	if index == nil {
+		panic(fmt.Sprintf("the table has a row for %[1]s, but %[2]v lacks the field; add a field with the JSON name %[1]s to %[2]v, "+
+			`as "A job field or a task field" in ARCHITECTURE.md describes`, f.Name, t))
+	}
+	return index
+}
+
 func indexOf(t reflect.Type, path string) []int {
 	first, rest, nested := strings.Cut(path, ".")
 	for _, member := range jsontag.Fields(t) {
@@ -149,9 +161,5 @@ func indexOf(t reflect.Type, path string) []int {
 // lacks the field.
 func (f *Field) In(definition any) any {
 	v := reflect.ValueOf(definition).Elem()
-	index := f.Index(v.Type())
-	if index == nil {
-		panic(v.Type().String() + " has no field with the JSON name " + f.Name)
-	}
-	return v.FieldByIndex(index).Addr().Interface()
+	return v.FieldByIndex(f.MustIndex(v.Type())).Addr().Interface()
 }
