@@ -26,8 +26,9 @@ type Report struct {
 	PodCount int         `json:"pod_count"` // a restarted pod counts once
 	Sessions int         `json:"sessions"`  // announced or active sessions; one pod can have several
 
-	Idle           []IdleFile `json:"idle,omitempty"`  // pods that executed nothing
-	SpreadRequired bool       `json:"spread_required"` // there were too many triggers for a pod to be idle by chance
+	Idle           []IdleFile `json:"idle,omitempty"`   // pods that executed nothing
+	Absent         int        `json:"absent,omitempty"` // number of expected pods that left no file
+	SpreadRequired bool       `json:"spread_required"`  // there were too many triggers for a pod to be idle by chance
 
 	Accounted  []Account    `json:"accounted,omitempty"` // unexecuted fire times that a pod explained; not violations
 	Lateness   Lateness     `json:"lateness"`

@@ -53,26 +53,34 @@ func countAssignments(records []Record, from, to time.Time) int {
 // the triggers that became due after those pods started.
 func (rep *Report) checkSpread(run *Run, records []Record) {
 	pods := max(rep.PodCount, run.Pods)
+	rep.Absent = pods - rep.PodCount
 	settled := rep.Now.Add(-rep.Settle) // a pod may still be executing a later trigger
 	total := countAssignments(records, time.Time{}, settled)
 	rep.SpreadRequired = total >= assignmentsNeeded(pods, 1)
 
-	idle := slices.SortedStableFunc(slices.Values(rep.Idle), func(a, b IdleFile) int { return a.Opened.Compare(b.Opened) })
-	for ; len(idle) > 0; idle = idle[:len(idle)-1] { // the latest pod may have started too late to count
-		n := countAssignments(records, idle[len(idle)-1].Opened, settled)
-		if n < assignmentsNeeded(pods, len(idle)) {
-			continue
-		}
-		for _, f := range idle {
-			detail := fmt.Sprintf("the pod of %s started at %s and executed nothing, while other pods executed at least %d triggers", f.File, stamp(f.Opened), n)
-			rep.violate(Violation{Check: CheckSpread, Files: []string{f.File}, Detail: detail})
-		}
-		break
+	idle, missed := improbablyIdle(rep.Idle, pods, records, settled)
+	for _, f := range idle {
+		detail := fmt.Sprintf("the pod of %s started at %s and executed nothing, while other pods executed at least %d triggers", f.File, stamp(f.Opened), missed)
+		rep.violate(Violation{Check: CheckSpread, Files: []string{f.File}, Detail: detail})
 	}
 
 	// Even an idle pod announces itself, so chance cannot explain a pod without a file. The lowest
 	// threshold only gives the pods time to start.
-	if run.Pods > rep.PodCount && total >= assignmentsNeeded(pods, pods-1) {
+	if rep.Absent > 0 && total >= assignmentsNeeded(pods, pods-1) {
 		rep.violate(Violation{Check: CheckSpread, Detail: fmt.Sprintf("%d of %d pods executed anything", rep.PodCount-len(rep.Idle), run.Pods)})
 	}
+}
+
+// improbablyIdle returns the largest set of idle pods that chance cannot explain, and the number of
+// assignments that all of them missed. It drops the pod that started last until the rest have missed
+// enough, because a late pod shortens the period that counts.
+func improbablyIdle(files []IdleFile, pods int, records []Record, until time.Time) (idle []IdleFile, missed int) {
+	idle = slices.SortedStableFunc(slices.Values(files), func(a, b IdleFile) int { return a.Opened.Compare(b.Opened) })
+	for ; len(idle) > 0; idle = idle[:len(idle)-1] {
+		missed = countAssignments(records, idle[len(idle)-1].Opened, until)
+		if missed >= assignmentsNeeded(pods, len(idle)) {
+			return idle, missed
+		}
+	}
+	return nil, 0
 }

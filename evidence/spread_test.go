@@ -95,6 +95,15 @@ func TestAbsentPod(t *testing.T) {
 	}
 }
 
+// TestAbsentPodInAShortRun checks that a pass does not claim a part for a pod that may still be starting.
+func TestAbsentPodInAShortRun(t *testing.T) {
+	ev := workload{pods: 4, jobs: 1, every: time.Second, length: 3 * time.Second}.log()
+	ev.Idle, ev.Runs[0].Pods = nil, 4
+	if rep := Check(ev, after, nil); !rep.OK() || !strings.Contains(textOf(t, rep), "3 triggers are too few to require a part of each of 4") {
+		t.Errorf("with three of four pods:\n%s", textOf(t, rep))
+	}
+}
+
 // TestSpreadIgnoresRecentTriggers checks that a pod has time to log its first execution.
 func TestSpreadIgnoresRecentTriggers(t *testing.T) {
 	ev := workload{pods: 4, jobs: 1, every: time.Second, length: 53 * time.Second}.log()

@@ -212,8 +212,8 @@ func (rep *Report) writeAccounted(p *page) {
 
 func (rep *Report) writeSpread(p *page) {
 	idle := rep.Found(CheckSpread)
-	if len(idle) == 0 && len(rep.Idle) > 0 && !rep.SpreadRequired {
-		p.line("✅ PASS: Spread over pods (%d triggers are too few to require a part of each of %d)", rep.Low, rep.PodCount)
+	if len(idle) == 0 && len(rep.Idle)+rep.Absent > 0 && !rep.SpreadRequired {
+		p.line("✅ PASS: Spread over pods (%d triggers are too few to require a part of each of %d)", rep.Low, rep.PodCount+rep.Absent)
 		return
 	}
 	p.verdict(idle, fmt.Sprintf("Every pod took part (%d)", rep.PodCount), fmt.Sprintf("Pods that took no part (%d)", len(idle)))
