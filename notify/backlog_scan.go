@@ -19,13 +19,8 @@ const scanRest = 2 * time.Minute
 // a pod or keep failing. The first notice is routed by one example, and the scan finds the receivers
 // that select only other tasks.
 type backlogScan struct {
-	At time.Time `json:"t"`
-
-	// These fields hold the cursor for each state of the tasks.
-	Ready    string `json:"r,omitempty"`
-	Waiting  string `json:"w,omitempty"`
-	Retrying string `json:"retrying,omitempty"`
-	Running  string `json:"running,omitempty"`
+	At      time.Time                 `json:"t"`
+	Cursors map[core.TaskState]string `json:"cursors,omitempty"` // of the passes that are in progress
 
 	// Ended holds the end of the latest pass over each state. The states rest separately, so that a long
 	// pass over one state does not delay the next pass over another.
@@ -58,7 +53,7 @@ func (n *Notifier) scanBacklog(ctx context.Context, m *state, found []summary, x
 		for _, r := range n.uninformed(alert) {
 			if notice := s.noticeFor(r, tasks, x); notice != nil {
 				n.enqueue(m, []Notice{*notice})
-				alert.Scan.setLabels(r.Name, notice.Labels)
+				alert.Scan.Labels = withEntry(alert.Scan.Labels, r.Name, notice.Labels)
 			}
 		}
 	}
@@ -94,23 +89,31 @@ func (s *summary) noticeFor(r *Receiver, tasks []core.JobStatus, x *snapshot) *N
 // noticeAbout returns the backlog's notice with the given task as its example, or nil if that task does
 // not have the problem.
 func (s *summary) noticeAbout(task *core.JobStatus, x *snapshot) *Notice {
-	notice, wait := s.Notice, s.backlog
-	if s.backlog.Kind == health.TasksFailing {
-		if p := x.WithFailingExample(*s.backlog, task); p != nil { // the error of the first example may belong to another team
-			notice.Problem = explain.Printable(p.Cause)
-			notice.Remedy = p.Remedy
-			notice.Output = endOfOutput(explain.LastFailedAttempt(task))
-			return &notice
-		}
-		wait = s.backlog.Backlog // the task may be waiting behind the failing ones
-		if wait == nil || !isSelected(wait) {
-			return nil
-		}
-		notice.Remedy = wait.Remedy
-		notice.Output = ""
+	if s.backlog.Kind != health.TasksFailing {
+		return aboutWaitingTask(s.Notice, s.backlog, task, x.Now)
 	}
 
-	if due := health.DueTime(task); due.IsZero() || x.Now.Sub(due) <= core.OverdueAfter { // an urgent task passes the backlog
+	notice := s.Notice
+	if p := x.WithFailingExample(*s.backlog, task); p != nil { // the error of the first example may belong to another team
+		notice.Problem = explain.Printable(p.Cause)
+		notice.Remedy = p.Remedy
+		notice.Output = endOfOutput(explain.LastFailedAttempt(task))
+		return &notice
+	}
+
+	wait := s.backlog.Backlog // the task may be waiting behind the failing ones
+	if wait == nil || !isSelected(wait) {
+		return nil
+	}
+	notice.Remedy = wait.Remedy
+	notice.Output = ""
+	return aboutWaitingTask(notice, wait, task, x.Now)
+}
+
+// aboutWaitingTask returns the notice with the task as its example of the wait, or nil if the task is
+// not overdue, as when an urgent task passes the backlog.
+func aboutWaitingTask(notice Notice, wait *health.Problem, task *core.JobStatus, now time.Time) *Notice {
+	if due := health.DueTime(task); due.IsZero() || now.Sub(due) <= core.OverdueAfter {
 		return nil
 	}
 	notice.Problem = fmt.Sprintf("at least %d due, including %s: %s", wait.Count, task.ID, explain.Brief(wait.Cause))
@@ -138,16 +141,18 @@ func (at *backlogScan) dueStates(s *summary, now time.Time) []core.TaskState {
 }
 
 // next returns the next tasks that match the filter. After the last page of a state, it starts the rest.
-func (at *backlogScan) next(ctx context.Context, s *core.Scheduler, filter core.TaskFilter) (tasks []core.JobStatus, err error) {
-	cursor := at.cursor(filter.State)
-	tasks, *cursor, err = s.TaskPage(ctx, core.TaskQuery{TaskFilter: filter, After: *cursor, Limit: core.MaxBatch, Brief: true})
-	if err == nil && *cursor == "" {
-		if at.Ended == nil {
-			at.Ended = map[core.TaskState]time.Time{}
-		}
-		at.Ended[filter.State] = at.At
+func (at *backlogScan) next(ctx context.Context, s *core.Scheduler, filter core.TaskFilter) ([]core.JobStatus, error) {
+	tasks, cursor, err := s.TaskPage(ctx, core.TaskQuery{TaskFilter: filter, After: at.Cursors[filter.State], Limit: core.MaxBatch, Brief: true})
+	delete(at.Cursors, filter.State) // after an error, the pass starts again
+	switch {
+	case err != nil:
+		return nil, err
+	case cursor == "":
+		at.Ended = withEntry(at.Ended, filter.State, at.At)
+	default:
+		at.Cursors = withEntry(at.Cursors, filter.State, cursor)
 	}
-	return tasks, err
+	return tasks, nil
 }
 
 // restart begins a new pass for a new notice. The given receivers have only an earlier notice.
@@ -155,23 +160,11 @@ func (at *backlogScan) restart(receivers []string) {
 	*at = backlogScan{At: at.At, Outdated: slices.Clone(receivers), Labels: at.Labels}
 }
 
-// cursor returns the field for one of the states that [summary.taskStates] lists.
-func (at *backlogScan) cursor(state core.TaskState) *string {
-	switch state { //nolint:exhaustive // the scan reads no other states
-	case core.TaskWaiting:
-		return &at.Waiting
-	case core.TaskRetrying:
-		return &at.Retrying
-	case core.TaskRunning:
-		return &at.Running
+// withEntry sets a key in m, which may be nil, and returns the map.
+func withEntry[K comparable, V any](m map[K]V, key K, value V) map[K]V {
+	if m == nil {
+		m = map[K]V{}
 	}
-	return &at.Ready
-}
-
-// setLabels records the labels by which the alert has reached a receiver.
-func (at *backlogScan) setLabels(receiver string, labels map[string]string) {
-	if at.Labels == nil {
-		at.Labels = map[string]map[string]string{}
-	}
-	at.Labels[receiver] = labels
+	m[key] = value
+	return m
 }

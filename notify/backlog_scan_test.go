@@ -184,7 +184,7 @@ func TestEachStateOfAScanRestsByItself(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	failing := &summary{backlog: &health.Problem{Kind: health.TasksFailing}}
-	scan := backlogScan{Ready: "cursor", Ended: map[core.TaskState]time.Time{
+	scan := backlogScan{Cursors: map[core.TaskState]string{core.TaskReady: "cursor"}, Ended: map[core.TaskState]time.Time{
 		core.TaskRetrying: now.Add(-scanRest),
 		core.TaskRunning:  now.Add(time.Hour), // the clock has stepped back
 		core.TaskWaiting:  now.Add(-checkInterval),
@@ -198,10 +198,13 @@ func TestEachStateOfAScanRestsByItself(t *testing.T) {
 func TestNewNoticeRestartsTheScan(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	alert := &summaryAlert{Kinds: []string{Overdue}, Scan: backlogScan{Ready: "cursor", Ended: map[core.TaskState]time.Time{core.TaskWaiting: now}}}
+	alert := &summaryAlert{Kinds: []string{Overdue}, Scan: backlogScan{
+		Cursors: map[core.TaskState]string{core.TaskReady: "cursor"},
+		Ended:   map[core.TaskState]time.Time{core.TaskWaiting: now},
+	}}
 	unserved := &summary{Notice: Notice{Kind: Unserved}, backlog: &health.Problem{Kind: health.TasksUnserved}}
 	alert.update(unserved, now)
-	if got := alert.Scan.dueStates(unserved, now); len(got) != 2 || alert.Scan.Ready != "" {
-		t.Errorf("the scan reads the states %v from %q, want both from the start", got, alert.Scan.Ready)
+	if got := alert.Scan.dueStates(unserved, now); len(got) != 2 || len(alert.Scan.Cursors) > 0 {
+		t.Errorf("the scan reads the states %v from %q, want both from the start", got, alert.Scan.Cursors)
 	}
 }
