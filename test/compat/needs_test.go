@@ -38,10 +38,13 @@ func testUnknownFeature(t *testing.T, released, current string) {
 	job.Misfire.After = time.Hour // on a slow machine, the second put would otherwise record misfires
 	everywhere := job
 	everywhere.ID, everywhere.EveryPod = "everywhere", "all"
-	x.check(s.Put(t.Context(), job, everywhere))
+	steady := job // needs a feature for a value of a field that the release knows
+	steady.ID, steady.Payload = "steady", x.programJob("", core.Manual()).Payload
+	steady.Retry = core.Retry{Max: 1, Jitter: -1}
+	x.check(s.Put(t.Context(), job, everywhere, steady))
 	_, err := s.Enqueue(t.Context(), core.Task{ID: "literal", Handler: "exec", Payload: job.Payload})
 	x.check(err)
-	ids := []string{"literal", "everywhere", "exec~literal"}
+	ids := []string{"literal", "everywhere", "steady", "exec~literal"}
 	expectUnmodified := x.watch(ids...)
 
 	startServing(t, released, x.s, "old")
