@@ -172,7 +172,7 @@ func rules() []rule {
 		{dir: "belfrytest", own: []string{"core", "backend/memory", "internal/base/lanewait"}, harness: true},
 		{dir: "backend/backendtest", own: []string{"core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
-		{dir: "internal/testutil/proctest", own: []string{"internal/base/localport"}, external: []string{goRedis}, harness: true},
+		{dir: "internal/testutil/proctest", own: []string{"internal/base/localport"}, external: []string{goRedis, "golang.org/x/sys"}, harness: true},
 		{dir: "internal/testutil/bubble", harness: true},
 		{dir: "internal/testutil/powerloss", own: []string{"internal/testutil/proctest"}, external: []string{"golang.org/x/sys"}, harness: true},
 		{dir: "internal/testutil/fieldtest", own: []string{jobfield}, harness: true},

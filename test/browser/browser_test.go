@@ -35,8 +35,9 @@ type visitor struct {
 	ctx  context.Context //nolint:containedctx // chromedp stores the browser in the context
 	base string
 
-	mu     sync.Mutex
-	errors []string // script errors and Content-Security-Policy violations
+	mu             sync.Mutex
+	errors         []string // script errors and Content-Security-Policy violations
+	failedRequests []string // often expected, so they are only logged
 }
 
 // startPod runs a pod on store until the test ends. Its handlers are work (succeeds), bad (fails),
@@ -129,8 +130,12 @@ func visit(t *testing.T, store core.Store, opts web.Options) *visitor {
 			if d.Exception != nil {
 				v.errors = append(v.errors, d.Exception.Description)
 			}
-		case *log.EventEntryAdded: // HTTP error responses are expected and are not script errors
-			if string(ev.Entry.Level) == "error" && string(ev.Entry.Source) != "network" {
+		case *log.EventEntryAdded:
+			switch {
+			case string(ev.Entry.Level) != "error":
+			case string(ev.Entry.Source) == "network":
+				v.failedRequests = append(v.failedRequests, ev.Entry.URL+": "+ev.Entry.Text)
+			default:
 				v.errors = append(v.errors, ev.Entry.Text)
 			}
 		}
@@ -251,12 +256,15 @@ func TestDashboardAsksForTheToken(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// checkScriptErrors fails the test if the browser has reported any errors.
+// checkScriptErrors fails the test if the browser has reported any errors, and logs the failed requests.
 func (v *visitor) checkScriptErrors() {
 	v.t.Helper()
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, e := range v.errors {
 		v.t.Errorf("browser error: %s", e)
+	}
+	for _, request := range v.failedRequests {
+		v.t.Log(request)
 	}
 }

@@ -2,6 +2,7 @@ package browser
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -24,6 +25,12 @@ var chromium struct {
 }
 
 func TestMain(m *testing.M) {
+	// Chromium aborts its pending requests with ERR_NETWORK_CHANGED when any interface gains or loses an
+	// address, as happens whenever another test starts a container.
+	if err := proctest.IsolateNetwork(); err != nil {
+		fmt.Fprintln(os.Stderr, "cannot isolate the browser's network:", err)
+		os.Exit(1)
+	}
 	m.Run()
 	if chromium.stop != nil {
 		chromium.stop()
