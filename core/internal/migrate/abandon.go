@@ -27,6 +27,7 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 		return 0, fmt.Errorf("migration %w: the backend is in normal operation", errs.ErrNotFound)
 	}
 
+	e.fenceUntilTidied(move.ID)
 	was := move.Describe()
 	if move.Outgoing() {
 		move = &meta.Move{ID: move.ID, Role: meta.RoleRestore, Peer: meta.AbandonedPeer, Origin: move.Origin, OldSeals: true}

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -144,13 +143,15 @@ func (e *endpoint) readMove(ctx context.Context) (*meta.Move, error) {
 	return storeio.Read(ctx, e.Conn, e.Client.MoveWithin, 0)
 }
 
+// recentMove returns the store's move as it was a moment ago.
+func (e *endpoint) recentMove(ctx context.Context) (*meta.Move, error) {
+	return storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck)
+}
+
 // readSettings returns the store's current metadata.
 func (e *endpoint) readSettings(ctx context.Context) (meta.Settings, error) {
 	return storeio.Read(ctx, e.Conn, e.Client.SettingsWithin, 0)
 }
-
-// errSuperseded stops a process whose move is no longer the store's current move.
-var errSuperseded = errors.New("another command has reversed, abandoned or replaced this migration; check the state of both backends with belfry doctor")
 
 // startMove replaces the move that has the ID old with next. It keeps a move that already has the
 // ID of next.

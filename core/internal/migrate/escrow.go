@@ -175,7 +175,7 @@ func (m *migrator) collect(ctx context.Context, keys []string) error {
 	if err != nil {
 		return err
 	}
-	move, err := storeio.Read(ctx, m.to.Conn, m.to.Client.MoveWithin, storeio.MoveRecheck)
+	move, err := m.to.recentMove(ctx)
 	if err != nil || !move.Evacuating() {
 		return err
 	}
@@ -196,9 +196,6 @@ func (m *migrator) collect(ctx context.Context, keys []string) error {
 		done = append(done, recs[i])
 	}
 
-	if err := m.confirm(ctx); err != nil {
-		return err
-	}
 	jobs, err := m.receiveEscrowed(ctx, ready)
 	if err != nil {
 		return err

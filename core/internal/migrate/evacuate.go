@@ -120,6 +120,9 @@ func (m *migrator) copyMaintenance(ctx context.Context, p *parcel) error {
 // evacuateAll scans the source once, and returns the number of records that remain there. The other
 // records move only after the last job.
 func (m *migrator) evacuateAll(ctx context.Context) (left int, err error) {
+	if err := m.confirm(ctx); err != nil { // ends an evacuation that is only waiting
+		return 0, err
+	}
 	m.takePending()
 	if err := m.sessions.refresh(ctx, m.from); err != nil {
 		return 0, err
@@ -184,9 +187,6 @@ func (m *migrator) evacuateRecords(ctx context.Context, recs []storetype.Record)
 		}
 	}
 
-	if err := m.confirm(ctx); err != nil {
-		return 0, err
-	}
 	deleted, err := m.from.deleteUnchanged(ctx, saved)
 	if err != nil {
 		return 0, err

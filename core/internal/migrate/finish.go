@@ -31,6 +31,7 @@ func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[st
 		return err
 	}
 
+	e.fenceUntilReplaced(id)
 	err = errors.Join(e.releaseAll(ctx, id), e.refreshCalendars(ctx, calendars), e.repeatDeclarations(ctx), e.dropCensus(ctx))
 	if err == nil && finished.OldSeals {
 		err = e.dropSeals(ctx, &finished)

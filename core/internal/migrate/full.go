@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -112,10 +113,9 @@ func (m *migrator) unsealUndelivered(ctx context.Context, recs []storetype.Recor
 	home.receiver = &receiver{endpoint: m.from, move: m.move, prepare: home.prepare}
 	return m.from.updateKeys(ctx, keys, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
 		p := newParcel(rec)
-		err := m.confirm(ctx)
 		switch {
-		case err != nil || !m.owes(p):
-			return nil, err
+		case !m.owes(p):
+			return storeio.NoWrite()
 		case p.state.Transit.Waits(): // its counterpart may be in the target
 			return &storetype.Op{New: p.rec}, nil
 		}

@@ -40,7 +40,7 @@ func (m *migrator) handOverGroups(ctx context.Context, keys []string) error {
 		group.Closed = m.move.ID
 		group.Opened = 0
 		group.Other = nil
-		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&group)}}, m.confirm(ctx)
+		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&group)}}, nil
 	})
 	if err != nil {
 		return err

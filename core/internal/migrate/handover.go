@@ -233,7 +233,7 @@ func (m *migrator) deliver(ctx context.Context, parcels []*parcel) error {
 // sealAndSend seals one batch and writes it to the target. No pod can run a job between those two
 // writes, so the work continues for interruptGrace after parent has ended.
 func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
-	if err := m.confirm(parent); err != nil { // must follow the read of the records; see windUp
+	if err := parent.Err(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
@@ -245,9 +245,6 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 
 	ready, err := m.seal(ctx, batch)
 	if err != nil {
-		return err
-	}
-	if err := m.confirm(ctx); err != nil { // the target may have forgotten a job long after the move
 		return err
 	}
 	if err := m.receive(ctx, ready); err != nil {

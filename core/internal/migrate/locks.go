@@ -90,7 +90,7 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 			Away:   m.move.ID,
 			Turn:   max(lock.Turn, other.Turn) + 1,
 		}
-		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&given[i])}}, m.confirm(ctx)
+		return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(&given[i])}}, nil
 	})
 	if err != nil {
 		return nil, err

@@ -82,9 +82,15 @@ func decodeUnsealed[T any](rec *storetype.Record) (T, error) {
 	return records.DecodeShared[T](&original, nil)
 }
 
-// updateControl changes the value of a record. A sealed record counts as empty.
+// updateControl adds arrived entries to the value of a record. A sealed record counts as empty.
+//
+// It changes nothing once another migrator has delivered the shared records, because a user may have
+// ended those entries since.
 func updateControl[T any](ctx context.Context, e *endpoint, key string, change func(*T) error) error {
 	return e.updateKeys(ctx, []string{key}, func(_ int, current *storetype.Record) (*storetype.Op, error) {
+		if move, err := e.readMove(ctx); err != nil || move != nil && move.Shared != 0 {
+			return nil, err
+		}
 		if meta.IsSealed(current.State) {
 			current = &storetype.Record{}
 		}

@@ -103,8 +103,8 @@ func (m *migrator) audit(ctx context.Context) error {
 	return m.to.host.Audit(ctx, "migrated", "from "+cmp.Or(m.options.SourceName, "another backend"))
 }
 
-// attach prepares the migrator to work on a move, and delivers what an interrupted evacuation has
-// left in escrow.
+// attach prepares the migrator to work on a move, and ties its writes to that move. It also delivers
+// what an interrupted evacuation has left in escrow.
 func (m *migrator) attach(ctx context.Context, move *meta.Move) (err error) {
 	m.pending = map[string]string{}
 	m.groups = map[string]bool{}
@@ -113,6 +113,8 @@ func (m *migrator) attach(ctx context.Context, move *meta.Move) (err error) {
 	if err != nil {
 		return err
 	}
+	m.from.fence(m.confirm)
+	m.to.fence(m.confirm)
 	m.incidentsRead.Store(int64(m.from.now()))
 	if err := m.incidents.read(ctx, m.from, 0); err != nil {
 		return err
@@ -300,35 +302,6 @@ func (m *migrator) editMoves(ctx context.Context, id clock.Micros, edit func(*me
 		}
 	}
 	return nil
-}
-
-// confirm returns an error unless the migrator's move is still current in both stores.
-func (m *migrator) confirm(ctx context.Context) error {
-	for _, e := range []*endpoint{m.from, m.to} {
-		move, err := storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck)
-		switch {
-		case err != nil:
-			return err
-		case e == m.full: // its record is out of date
-			if !move.Active() || !m.move.Continues(move) {
-				return errSuperseded
-			}
-		case !m.worksOn(move, e):
-			return errSuperseded
-		case move.Outgoing() && move.Recalling() != m.recalling(): // a recall must not overlap with deliveries
-			return errSuperseded
-		case !move.Active(), move.EvacuationAbandoned():
-			return errors.New("another command has finished or abandoned this migration; run the command again to check the result")
-		}
-	}
-	return nil
-}
-
-// worksOn reports whether the move recorded in a store is the migrator's move, in the same phase
-// and direction.
-func (m *migrator) worksOn(recorded *meta.Move, store *endpoint) bool {
-	isSource := store == m.from
-	return recorded.IDOrZero() == m.move.ID && recorded.Stopping == m.stopping && recorded.Outgoing() == isSource
 }
 
 // recalling reports whether the migrator takes back the records that a full target has rejected.

@@ -50,6 +50,9 @@ func (r *rounds) run(ctx context.Context) error {
 }
 
 func (r *rounds) round(ctx context.Context) error {
+	if err := r.confirm(ctx); err != nil { // ends a migrator that is only waiting
+		return err
+	}
 	if err := r.sessions.refresh(ctx, r.from); err != nil {
 		return err
 	}
@@ -139,9 +142,6 @@ func (r *rounds) serveTarget(ctx context.Context) error {
 		}
 	}
 	if err := r.handOverKeys(ctx, known); err != nil {
-		return err
-	}
-	if err := r.confirm(ctx); err != nil {
 		return err
 	}
 	if err := r.to.release(ctx, unknown, r.move); err != nil {

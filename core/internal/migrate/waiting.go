@@ -24,17 +24,13 @@ func releasedPosition(rec *storetype.Record, state *step.State, now clock.Micros
 }
 
 // release takes records out of keyspace.IncomingQueue. The jobs among them start to run, so the
-// source must not have them. The move is checked after the read, because a record may wait for a
-// newer move.
+// source must not have them.
 func (e *endpoint) release(ctx context.Context, keys []string, move *meta.Move) error {
 	r := &receiver{endpoint: e, move: move}
 	return e.updateKeys(ctx, keys, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
 		p := newParcel(rec)
-		current, err := storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck)
 		switch {
-		case err != nil:
-			return nil, err
-		case rec.Queue != keyspace.IncomingQueue, current.IDOrZero() != move.ID:
+		case rec.Queue != keyspace.IncomingQueue:
 			return storeio.NoWrite()
 		case !p.readable:
 			return &storetype.Op{New: storetype.Record{State: rec.State}, Announce: true}, nil
@@ -100,7 +96,9 @@ func (r *receiver) stopWaiting(a *arrival, decided clock.Micros) {
 // ReleaseWaiting lets the jobs run that still wait for the finished move with the given ID. A
 // client that stalled can create such a job after the migration has ended.
 func ReleaseWaiting(ctx context.Context, host Host, id clock.Micros) error {
-	return endpointOf(host).releaseAll(ctx, id)
+	e := endpointOf(host)
+	e.fenceUntilReplaced(id)
+	return e.releaseAll(ctx, id)
 }
 
 // releaseAll empties keyspace.IncomingQueue after the move with the given ID has finished.

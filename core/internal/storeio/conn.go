@@ -28,6 +28,10 @@ type Conn struct {
 
 	// Epoch is the epoch in which writes must be applied. It is empty if any epoch will do.
 	Epoch string
+
+	// Fence is optional, and is called before each transmission of a batch of writes, including a
+	// resend. If it returns an error, the call fails with that error instead of sending the batch.
+	Fence func(ctx context.Context, batch []storetype.Op) error
 }
 
 // FailFast returns a Conn that repeats only writes whose result is unknown. It suits a caller that

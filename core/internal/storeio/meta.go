@@ -19,7 +19,7 @@ func (c *Client) StripeCount(ctx context.Context) (int, error) {
 	if n := c.stripes.Load(); n > 0 {
 		return int(n), nil
 	}
-	sent := c.Clock.Now().Mono
+	sent := c.Clock.Now()
 	var stored meta.Settings
 	var created bool
 	err := c.Update(ctx, Update{
@@ -74,7 +74,13 @@ func (c *Client) initialMeta(ctx context.Context, rec *storetype.Record) (m meta
 // A knownSettings is the result of the latest read of the metadata record.
 type knownSettings struct {
 	meta.Settings
-	sent time.Duration // monotonic time of the request
+	sent clock.Reading // time of the request
+}
+
+// youngerThan reports whether both clocks put the request less than age before now. The monotonic
+// clock alone is not enough, because it stops while the machine is suspended.
+func (k *knownSettings) youngerThan(age time.Duration, now clock.Reading) bool {
+	return now.Mono-k.sent.Mono < age && now.Wall.Sub(k.sent.Wall) < age
 }
 
 // These times bound how long a client can act on an outdated move.
@@ -100,8 +106,8 @@ func (c *Client) MoveWithin(ctx context.Context, age time.Duration) (*meta.Move,
 
 // SettingsWithin returns the store's metadata as it was at most age ago.
 func (c *Client) SettingsWithin(ctx context.Context, age time.Duration) (meta.Settings, error) {
-	sent := c.Clock.Now().Mono
-	if k := c.move.Load(); k != nil && sent-k.sent < age {
+	sent := c.Clock.Now()
+	if k := c.move.Load(); k != nil && k.youngerThan(age, sent) {
 		return k.Settings, nil
 	}
 	rec, err := c.Get(ctx, keyspace.MetaKey)

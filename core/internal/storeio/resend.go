@@ -2,6 +2,7 @@ package storeio
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,20 +59,31 @@ func (c *Conn) Apply(ctx context.Context, ops []storetype.Op) ([]storetype.Resul
 	results := make([]storetype.Result, len(ops))
 	for from := 0; from < len(ops); {
 		to := from + batchLength(ops[from:])
-		pending := make([]pendingWrite, 0, to-from)
-		for i := from; i < to; i++ {
-			pending = append(pending, pendingWrite{op: &ops[i], result: &results[i]})
-		}
-		err := c.Retry(ctx, func(ctx context.Context) (err error) {
-			pending, err = c.send(ctx, pending)
-			return err
-		})
-		if err != nil {
+		if err := c.applyBatch(ctx, ops[from:to], results[from:to]); err != nil {
 			return nil, err
 		}
 		from = to
 	}
 	return results, nil
+}
+
+// applyBatch sends operations that fit into one call, and fills in their results.
+func (c *Conn) applyBatch(ctx context.Context, ops []storetype.Op, results []storetype.Result) error {
+	pending := make([]pendingWrite, len(ops))
+	for i := range ops {
+		pending[i] = pendingWrite{op: &ops[i], result: &results[i]}
+	}
+	var fenced error
+	err := c.Retry(ctx, func(call context.Context) (err error) {
+		if c.Fence != nil {
+			fenced = c.Fence(ctx, ops) // its reads have their own retries, which may outlast one call
+		}
+		if fenced == nil {
+			pending, err = c.send(call, pending)
+		}
+		return err
+	})
+	return cmp.Or(fenced, err)
 }
 
 // batchLength returns how many of the first operations fit into one batch.
