@@ -14,6 +14,9 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
+// maxDelay is the longest time that a late request is on its way.
+const maxDelay = 3 * time.Second
+
 // A network decides the fate of each request.
 type network struct {
 	faulty atomic.Bool
@@ -75,7 +78,7 @@ func (c *conn) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
 		return uncertain, nil
 	}
 	if len(ops) > 0 && c.net.fault() { // the request arrives late
-		ops, delay := slices.Clone(ops), c.net.within(3*time.Second)
+		ops, delay := slices.Clone(ops), c.net.within(maxDelay)
 		c.net.late.Go(func() {
 			time.Sleep(delay)
 			_, _ = c.Store.Apply(context.Background(), ops)

@@ -142,7 +142,7 @@ func (s *simulation) fillAndMoveBack() {
 	for range 4 {
 		_ = s.attempt(0, 1+int64(s.net.float()*s.maxSteps/2))
 		s.ghosts.Wait()
-		s.net.late.Wait()
+		time.Sleep(maxDelay) // the pods keep writing, so some request is almost always late
 		if m, _ := s.status(1); m != nil && m.Finished.IsZero() && s.net.float() < 0.3 {
 			s.full[1].Store(false)
 			time.Sleep(s.net.within(5 * time.Second))
