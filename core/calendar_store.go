@@ -44,9 +44,19 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 		return fail(err)
 	}
 
-	ids, err := s.jobsUsingCalendar(ctx, c.Name)
+	jobs, err = s.refreshExcludedDates(ctx, c.Name)
 	if err != nil {
 		return fail(err)
+	}
+	return jobs, nil
+}
+
+// refreshExcludedDates copies the stored dates of a calendar into the jobs that use it, and returns the
+// number of jobs updated.
+func (s *Scheduler) refreshExcludedDates(ctx context.Context, calendar string) (jobs int, err error) {
+	ids, err := s.jobsUsingCalendar(ctx, calendar)
+	if err != nil {
+		return 0, err
 	}
 	for page := range slices.Chunk(ids, putPage) {
 		requests := make([]*request, len(page))
@@ -54,11 +64,11 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 			requests[i] = newCalendarRefresh(id)
 		}
 		if err := s.requestAll(ctx, requests, false); err != nil {
-			return fail(err)
+			return jobs, err
 		}
 		for _, req := range requests {
 			if req.err != nil && !errors.Is(req.err, ErrNotFound) {
-				return fail(req.err)
+				return jobs, req.err
 			}
 			jobs++
 		}

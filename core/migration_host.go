@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/migrate"
@@ -30,13 +31,11 @@ func (h migrationHost) Audit(ctx context.Context, did, detail string) error {
 	return h.scheduler.auditOther(ctx, AuditBackend, "", did, detail)
 }
 
-func (h migrationHost) RefreshCalendar(ctx context.Context, rec *Record) error {
-	calendar, err := decodeCalendar(rec)
-	if err != nil {
-		return err
+func (h migrationHost) RefreshCalendar(ctx context.Context, name string) error {
+	if _, err := h.scheduler.refreshExcludedDates(ctx, name); err != nil {
+		return fmt.Errorf("update the jobs that use calendar %q: %w", name, err)
 	}
-	_, err = h.scheduler.PutCalendar(ctx, calendar)
-	return err
+	return nil
 }
 
 func (migrationHost) ValidToken(rec *Record, now time.Time) bool {

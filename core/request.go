@@ -43,6 +43,7 @@ type request struct {
 	needsSessions bool // the state transition needs to know which sessions are alive
 	done          bool
 	responseLost  bool // the response to an earlier attempt was lost
+	creationLost  bool // an earlier attempt may have created the job's record
 	storeFull     bool // the store had no room for the deleted job's tombstone
 
 	unconfirmed *unconfirmed
@@ -62,7 +63,7 @@ var errUnconfirmed = fmt.Errorf("the store's response was lost, so the request m
 // [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a
 // run.
 func (req *request) interrupted(err error) error {
-	mayBeApplied := req.unconfirmed != nil || errors.Is(err, storeio.ErrResent)
+	mayBeApplied := req.unconfirmed != nil || req.creationLost || errors.Is(err, storeio.ErrResent)
 	if errors.Is(err, ErrUncertain) || !mayBeApplied {
 		return err
 	}

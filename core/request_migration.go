@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 var errNotArrived = fmt.Errorf("%w, so the job cannot be used in this backend yet; try again later, or check the progress with belfry doctor", ErrMigrating)
@@ -27,6 +28,22 @@ func (req *request) checkMove(move *meta.Move) error {
 		return errNotArrived
 	}
 	return nil
+}
+
+var errMayBeEvacuated = fmt.Errorf("%w during a migration", storeio.ErrNoResend)
+
+// checkEvacuation returns an error if the request must not create its job a second time. A move back
+// from a full store deletes the records that it moves, so the job could then exist in both stores. A
+// waiting job is safe, because the migration merges it with its counterpart.
+func (s *Scheduler) checkEvacuation(ctx context.Context, req *request) error {
+	if req.next.Transit.Waits() {
+		return nil
+	}
+	move, err := s.client.CurrentMove(ctx)
+	if err == nil && move.MayBeEvacuated() {
+		return errMayBeEvacuated
+	}
+	return err
 }
 
 // missingJob returns the error for a job that has no record or only a seal.

@@ -184,11 +184,14 @@ func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int)
 
 // write sends the request's operation and records the result in req.
 func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
-	var tooLate func() bool
-	if op.Old.Version == 0 && req.effects.Spec.Retention != 0 {
-		// Later, the job may have run and expired, and a resend would run it again.
-		until := s.clock.Now().Mono + req.effects.Spec.Retention/2
-		tooLate = func() bool { return s.clock.Now().Mono > until }
+	var beforeResend func() error
+	if op.Old.Version == 0 {
+		beforeResend = s.creationGuard(ctx, req)
+		if req.creationLost {
+			if err := beforeResend(); err != nil {
+				return req.wrap(fmt.Errorf("%w; %w", err, errUnconfirmed))
+			}
+		}
 	}
 
 	own := s.pod.Load()
@@ -196,10 +199,13 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 	op.Announce = op.Announce && !local
 	s.client.SetTopic(op, TopicOf(op))
 
-	r, err := s.client.Resolve(ctx, op, tooLate)
+	r, err := s.client.Resolve(ctx, op, beforeResend)
 	switch {
 	case errors.Is(cmp.Or(err, r.Err), ErrFull) && req.next.Mode == step.ModeDeleted && !op.Delete:
 		return req.retryWithoutTombstone(cmp.Or(err, r.Err))
+	case errors.Is(err, errMayBeEvacuated): // the next attempt can still find the job by reading
+		req.creationLost = true
+		return req.wrap(s.client.ConfirmCreation(ctx))
 	case err != nil:
 		return req.wrap(err)
 	case r.Err == nil:
@@ -217,6 +223,7 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 			req.forgetRejected()
 		}
 		if resent && op.Old.Version == 0 { // an earlier transmission may have created the job
+			req.creationLost = true
 			if err := s.client.ConfirmCreation(ctx); err != nil {
 				return req.wrap(err)
 			}
@@ -228,6 +235,18 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 		return req.wrap(r.Err)
 	}
 	return nil
+}
+
+// creationGuard returns the check that precedes each repetition of a write that creates a job. A
+// repetition is safe only while the record of an earlier transmission would still be in the store.
+func (s *Scheduler) creationGuard(ctx context.Context, req *request) func() error {
+	began := s.clock.Now().Mono
+	return func() error {
+		if retention := req.effects.Spec.Retention; retention != 0 && s.clock.Now().Mono-began > retention/2 {
+			return storeio.ErrNoResend // the job may have run and expired
+		}
+		return s.checkEvacuation(ctx, req)
+	}
 }
 
 // retryWithoutTombstone handles a full store's rejection of a deleted job's tombstone. It makes the

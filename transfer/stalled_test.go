@@ -3,105 +3,41 @@ package transfer_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/quota"
 	"github.com/belfry-io/belfry/transfer"
 )
 
-// A stalledCommand is a process that stalls at a write. The writes that it sends from then on are
-// lost, and it learns that only when it wakes up.
-type stalledCommand struct {
-	stallsAt func(ops []core.Op) bool // called for each write, until it returns true
-
-	stalled, woken, ended chan struct{}
-
-	mu   sync.Mutex
-	late []string // keys of the records that the command has changed after it woke up
+// tick returns a job that must run once for each second.
+func tick() core.Job {
+	j := job("tick", core.Every(time.Second), "")
+	j.Overlap = core.OverlapAllow
+	j.Misfire = core.Misfire{After: time.Hour}
+	return j
 }
 
-// startCommand runs a command until it stalls or ends. The command must pass its stores through connect.
-func startCommand(stallsAt func([]core.Op) bool, run func(connect func(*site) core.Store)) *stalledCommand {
-	c := &stalledCommand{stallsAt: stallsAt, stalled: make(chan struct{}), woken: make(chan struct{}), ended: make(chan struct{})}
-	go func() {
-		defer close(c.ended)
-		run(func(s *site) core.Store { return stallingStore{s.store, c} })
-	}()
-	select {
-	case <-c.stalled:
-	case <-c.ended:
-	}
-	return c
-}
-
-// wake lets the command continue, and waits for its end.
-func (c *stalledCommand) wake() {
-	close(c.woken)
-	<-c.ended
-}
-
-func isClosed(c chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
-// A stallingStore is the connection of a stalledCommand.
-type stallingStore struct {
-	core.Store
-
-	command *stalledCommand
-}
-
-func (s stallingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	c := s.command
-	c.mu.Lock()
-	if len(ops) > 0 && !isClosed(c.stalled) && c.stallsAt(ops) {
-		close(c.stalled)
-	}
-	c.mu.Unlock()
-	if isClosed(c.stalled) && !isClosed(c.woken) {
-		<-c.woken
-		return core.Applied{Results: slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))}, nil
-	}
-
-	applied, err := s.Store.Apply(ctx, ops)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for i, result := range applied.Results {
-		if result.Err == nil && isClosed(c.woken) {
-			c.late = append(c.late, ops[i].Old.Key)
+// wantEachTickOnce lets the sites run for a while, and checks that they have run each fire time of tick once.
+func wantEachTickOnce(t *testing.T, a, b *site) {
+	t.Helper()
+	time.Sleep(10 * time.Second)
+	runs := append(a.ran("tick"), b.ran("tick")...)
+	slices.SortFunc(runs, func(x, y core.Run) int { return x.Fire.Compare(y.Fire) })
+	for i := 1; i < len(runs); i++ {
+		if runs[i].Fire.Sub(runs[i-1].Fire) != time.Second {
+			t.Fatalf("%v follows %v", runs[i].Trigger, runs[i-1].Trigger)
 		}
 	}
-	return applied, err
-}
-
-func writeNumber(n int) func([]core.Op) bool {
-	return func([]core.Op) bool {
-		n--
-		return n == 0
-	}
-}
-
-// deliveryOf matches a write that stores the definition of a job.
-func deliveryOf(id string) func([]core.Op) bool {
-	return func(ops []core.Op) bool {
-		return slices.ContainsFunc(ops, func(op core.Op) bool { return op.Old.Key == "job/"+id && len(op.New.Spec) > 0 })
-	}
-}
-
-func migration(from, to *site) func(connect func(*site) core.Store) {
-	return func(connect func(*site) core.Store) {
-		_, _ = transfer.Migrate(from.t.Context(), connect(from), connect(to), core.MigrateOptions{AllowUnserved: true})
+	if last := runs[len(runs)-1]; time.Since(last.Fire) > time.Second {
+		t.Errorf("the last run was %v", last.Trigger)
 	}
 }
 
@@ -110,32 +46,20 @@ func migration(from, to *site) func(connect func(*site) core.Store) {
 func TestStalledDeliveryDoesNotReachALaterMove(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()
-		tick := job("tick", core.Every(time.Second), "")
-		tick.Misfire = core.Misfire{After: time.Hour}
-		a.put(tick)
+		a.put(tick())
 
-		first := startCommand(deliveryOf("tick"), migration(a, b))
+		first := startCommand(stall{write: deliveryOf("tick")}, migration(a, b))
 		must(t, b.migrateTo(a))
 		pair{a, b}.migrate(1, 3, 0, nil)
 		time.Sleep(time.Second)
-		b.put(tick)
+		b.put(tick())
 		first.wake()
 		time.Sleep(5 * time.Second)
 		if err := a.migrateTo(b); err != nil {
 			t.Error(err)
 		}
 
-		time.Sleep(5 * time.Second)
-		runs := append(a.ran("tick"), b.ran("tick")...)
-		slices.SortFunc(runs, func(x, y core.Run) int { return x.Fire.Compare(y.Fire) })
-		for i := 1; i < len(runs); i++ {
-			if runs[i].Fire.Sub(runs[i-1].Fire) != time.Second {
-				t.Fatalf("%v follows %v", runs[i].Trigger, runs[i-1].Trigger)
-			}
-		}
-		if last := runs[len(runs)-1]; time.Since(last.Fire) > time.Second {
-			t.Errorf("the last run was %v", last.Trigger)
-		}
+		wantEachTickOnce(t, a, b)
 	})
 }
 
@@ -159,7 +83,6 @@ func (s *site) fillWithEachKind() {
 // A command stalls at each of its writes. Other commands complete its work and move the jobs again.
 // When the command wakes up, it must leave the records of both stores alone.
 func TestSupersededCommandChangesNoRecord(t *testing.T) {
-	type command = func(connect func(*site) core.Store)
 	scenarios := map[string]func(a, b *site) (stalled command, others func()){
 		"migrate": func(a, b *site) (command, func()) {
 			return migration(a, b), func() {
@@ -176,10 +99,7 @@ func TestSupersededCommandChangesNoRecord(t *testing.T) {
 		},
 		"restore": func(a, b *site) (command, func()) {
 			file := a.backup()
-			restore := func(connect func(*site) core.Store) {
-				_, _ = transfer.Restore(a.t.Context(), connect(b), bytes.NewReader(file), transfer.RestoreOptions{})
-			}
-			return restore, func() {
+			return restoration(b, file), func() {
 				_, err := b.restore(file, transfer.RestoreOptions{})
 				must(a.t, err)
 				must(a.t, b.migrateTo(newSite(a.t, core.Options{})))
@@ -187,12 +107,7 @@ func TestSupersededCommandChangesNoRecord(t *testing.T) {
 		},
 		"abandon": func(a, b *site) (command, func()) {
 			must(a.t, a.migrateTo(b))
-			abandon := func(connect func(*site) core.Store) {
-				if client, err := core.New(connect(a), nil); err == nil {
-					_, _ = client.AbandonMigration(a.t.Context())
-				}
-			}
-			return abandon, func() {
+			return abandonment(a), func() {
 				if m, _ := a.Migration(a.t.Context()); m != nil {
 					_, err := a.AbandonMigration(a.t.Context())
 					must(a.t, err)
@@ -210,7 +125,7 @@ func TestSupersededCommandChangesNoRecord(t *testing.T) {
 					a, b := newSite(t, core.Options{}), newSite(t, core.Options{})
 					a.fillWithEachKind()
 					run, others := prepare(a, b)
-					c := startCommand(writeNumber(write), run)
+					c := startCommand(stall{write: writeNumber(write)}, run)
 					if stalled = isClosed(c.stalled); !stalled {
 						if write < 5 {
 							t.Error("the command ended early")
@@ -243,7 +158,7 @@ func TestStalledMigratorDoesNotReviveAnEndedHold(t *testing.T) {
 		changesHolds := func(ops []core.Op) bool {
 			return ops[0].Old.Key == "maintenance" && ops[0].Old.Version != 0 && !bytes.Contains(ops[0].New.State, []byte(`"moved"`))
 		}
-		first := startCommand(changesHolds, migration(a, b))
+		first := startCommand(stall{write: changesHolds}, migration(a, b))
 
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()
@@ -257,4 +172,168 @@ func TestStalledMigratorDoesNotReviveAnEndedHold(t *testing.T) {
 		}
 		b.job("long")
 	})
+}
+
+// A fillingStore becomes full when the job tick is delivered: before that write, or else after it.
+type fillingStore struct {
+	*quota.Store
+
+	before bool
+}
+
+func (s fillingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	if deliveryOf("tick")(ops) {
+		s.Full.Store(s.before)
+		defer s.Full.Store(true)
+	}
+	return s.Store.Apply(ctx, ops)
+}
+
+// A recall from a full target stalls. The target gets space, and another command delivers the job.
+func TestStalledRecallLeavesADeliveredJobSealed(t *testing.T) {
+	for _, atRead := range []bool{false, true} {
+		t.Run(fmt.Sprint("at the read of the target: ", atRead), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				store := memory.New()
+				target := quota.New(store)
+				a, b := newSite(t, core.Options{}).start(), newSiteBehind(t, store, target, core.Options{Standby: true}).start()
+				a.put(tick())
+				at := stall{write: func(ops []core.Op) bool { return target.Full.Load() && deliveryOf("tick")(ops) }, arrives: true}
+				if atRead {
+					at = stall{read: func(store core.Store, key string) bool {
+						return store != a.store && target.Full.Load() && key == "job/tick"
+					}}
+				}
+				first := startCommand(at, func(connect func(core.Store) core.Store) {
+					_, _ = transfer.Migrate(t.Context(), connect(a.store), connect(fillingStore{target, true}), core.MigrateOptions{})
+				})
+				first.wantStalled(t)
+
+				target.Full.Store(false)
+				if atRead { // a second recall makes the stalled one look current
+					_, err := transfer.Migrate(t.Context(), a.store, fillingStore{target, false}, core.MigrateOptions{})
+					wantError(t, err, core.ErrFull, "")
+				} else {
+					must(t, a.migrateTo(b))
+				}
+				first.wake()
+				target.Full.Store(false)
+				time.Sleep(time.Minute)
+				wantEachTickOnce(t, a, b)
+			})
+		})
+	}
+}
+
+// A second restore finishes but dies during its cleanup. The first wakes up after the task has expired.
+func TestStalledRestoreDoesNotRepeatATask(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		a, b := newSite(t, core.Options{}), newSite(t, core.Options{Standby: true}).start()
+		task, err := a.Enqueue(t.Context(), core.Task{Handler: "work", ID: "x", Retention: time.Minute})
+		must(t, err)
+		_, err = a.PutCalendar(t.Context(), core.Calendar{Name: "holidays"})
+		must(t, err)
+		file := a.backup()
+
+		first := startCommand(stall{write: writeOf("calendar/holidays"), arrives: true}, restoration(b, file))
+		first.wantStalled(t)
+		endsCleanup := func(ops []core.Op) bool { return bytes.Contains(ops[0].New.State, []byte(`"tidied"`)) }
+		second := startCommand(stall{write: endsCleanup}, restoration(b, file))
+		defer second.wake()
+		time.Sleep(time.Hour)
+		first.wake()
+
+		if time.Sleep(time.Minute); len(b.ran(task.Job)) != 1 {
+			t.Errorf("the task ran %d times", len(b.ran(task.Job)))
+		}
+	})
+}
+
+func TestStalledAbandonmentLeavesAFinishedMigrationAlone(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		a, b := newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()
+		a.put(tick())
+		pair{a, b}.migrate(1, 3, 0, nil)
+		first := startCommand(stall{write: writeOf("belfry"), arrives: true}, abandonment(a))
+		first.wantStalled(t)
+		must(t, a.migrateTo(b))
+		first.wake()
+		wantEachTickOnce(t, a, b)
+	})
+}
+
+// A migrator stalls during its cleanup, after it has read a calendar that the target had of its own.
+func TestStalledMigratorKeepsANewerCalendar(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		a, b := newSite(t, core.Options{}), newSite(t, core.Options{})
+		put := func(s *site, day string) {
+			_, err := s.PutCalendar(t.Context(), core.Calendar{Name: "holidays", Days: []core.DayOff{{Day: 11316, Name: day}}})
+			must(t, err)
+		}
+		a.put(job("a", core.Manual(), ""))
+		put(a, "source")
+		put(b, "old")
+		inCleanup := func(store core.Store, prefix string) bool { return store == b.store && prefix == "calendar/" }
+		first := startCommand(stall{read: inCleanup}, migration(a, b))
+		first.wantStalled(t)
+		put(b, "new")
+		first.wake()
+
+		if calendars, err := b.Calendars(t.Context()); err != nil || calendars[0].Days[0].Name != "new" {
+			t.Errorf("the calendars are %+v: %v", calendars, err)
+		}
+	})
+}
+
+// A replyLosingStore loses the response to the first write that creates a task, and calls then.
+type replyLosingStore struct {
+	core.Store
+
+	then func()
+}
+
+func (s *replyLosingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	applied, err := s.Store.Apply(ctx, ops)
+	if len(ops) == 0 || !strings.HasPrefix(ops[0].Old.Key, "job/work~") || s.then == nil {
+		return applied, err
+	}
+	s.then()
+	s.then = nil
+	return core.Applied{Results: slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))}, nil
+}
+
+// A client's response is lost during a migration. Before the client resends its write, a move back may
+// take the task out of the full store, which then gets space again.
+func TestResentTaskRunsOnceAfterAMoveBack(t *testing.T) {
+	for movesBack, want := range map[bool]error{false: nil, true: core.ErrUncertain} {
+		t.Run(fmt.Sprint("moves back: ", movesBack), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				a, b := newSite(t, core.Options{}), newSite(t, core.Options{})
+				a.put(job("a", core.Manual(), ""))
+				pair{a, b}.migrate(1, 3, 0, nil)
+				var moveErr error
+				client, err := core.New(&replyLosingStore{b.store, func() {
+					if movesBack {
+						full := quota.New(b.store)
+						full.Full.Store(true)
+						_, moveErr = transfer.Migrate(t.Context(), full, a.store, core.MigrateOptions{AllowUnserved: true})
+					}
+				}}, nil)
+				must(t, err)
+
+				if _, err := client.Enqueue(t.Context(), core.Task{Handler: "work"}); !errors.Is(err, want) {
+					t.Errorf("the client got %v, want %v", err, want)
+				}
+				must(t, moveErr)
+				a.start()
+				b.start()
+				time.Sleep(time.Minute)
+				a.stop()
+				b.stop()
+				if runs := len(a.runs) + len(b.runs); runs != 1 {
+					t.Errorf("the task ran %d times", runs)
+				}
+			})
+		})
+	}
 }

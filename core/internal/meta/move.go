@@ -187,6 +187,9 @@ func (m *Move) Evacuable() bool {
 	return m.Active() && m.Role == RoleTarget
 }
 
+// MayBeEvacuated reports whether an evacuation may have deleted records from the store.
+func (m *Move) MayBeEvacuated() bool { return m.Evacuable() || m.Gone() && m.Follows }
+
 // Recalling reports whether the store is a source that has begun to take back its undelivered
 // records, because the target was full.
 func (m *Move) Recalling() bool { return m.Outgoing() && m.PeerFull != 0 }

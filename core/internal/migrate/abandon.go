@@ -27,21 +27,20 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 		return 0, fmt.Errorf("migration %w: the backend is in normal operation", errs.ErrNotFound)
 	}
 
-	e.fenceUntilTidied(move.ID)
 	was := move.Describe()
 	if move.Outgoing() {
-		move = &meta.Move{ID: move.ID, Role: meta.RoleRestore, Peer: meta.AbandonedPeer, Origin: move.Origin, OldSeals: true}
-		err := e.editMove(ctx, move.ID, func(stored *meta.Move) error {
-			*stored = *move
-			return nil
-		})
+		move, err = e.stopSending(ctx, move)
 		if err != nil {
 			return 0, err
 		}
 		clock.Sleep(ctx, storeio.MoveSettle) // a running migration stops
 	}
 
+	e.fenceUntilEnded(move)
 	err = e.editMove(ctx, move.ID, func(move *meta.Move) error {
+		if !move.Active() {
+			return errEnded
+		}
 		move.Abandoned = e.now()
 		return nil
 	})
@@ -68,6 +67,23 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 		return jobs, err
 	}
 	return jobs, e.finish(ctx, move.ID, nil)
+}
+
+// stopSending turns an outgoing move into a restore from the store's own seals, and returns that move.
+// It fails if the move has finished since it was read, because the user has not decided to give up
+// that result.
+func (e *endpoint) stopSending(ctx context.Context, read *meta.Move) (*meta.Move, error) {
+	next := &meta.Move{ID: read.ID, Role: meta.RoleRestore, Peer: meta.AbandonedPeer, Origin: read.Origin, OldSeals: true}
+	return next, e.editMove(ctx, read.ID, func(stored *meta.Move) error {
+		switch {
+		case stored.TakesBack(): // another abandonment is in progress
+		case stored.Outgoing() && stored.Finished == read.Finished:
+			*stored = *next
+		default:
+			return errEnded
+		}
+		return nil
+	})
 }
 
 // takeBack removes the seals, and counts the jobs among them. It includes the seals of earlier

@@ -120,7 +120,7 @@ func (m *migrator) copyMaintenance(ctx context.Context, p *parcel) error {
 // evacuateAll scans the source once, and returns the number of records that remain there. The other
 // records move only after the last job.
 func (m *migrator) evacuateAll(ctx context.Context) (left int, err error) {
-	if err := m.confirm(ctx); err != nil { // ends an evacuation that is only waiting
+	if err := m.confirm(ctx); err != nil { // stops a superseded migrator that has nothing to write
 		return 0, err
 	}
 	m.takePending()

@@ -14,28 +14,29 @@ import (
 var errSuperseded = errors.New("another command has reversed, abandoned or replaced this migration; check the state of both backends with belfry doctor")
 
 // errEnded stops a process whose move another process has brought to an end.
-var errEnded = errors.New("another command has finished or abandoned this migration or restore; run the command again to check the result")
+var errEnded = errors.New("another command has finished or abandoned this migration or restore; check the result with belfry doctor")
 
-// fence makes each later write to the store depend on confirm, which checks that the process may
-// still act for its move. The check thus follows every read on which a write is based. See "Stalled
-// processes" in DESIGN.md.
+// fence makes each later write to the store depend on check, which returns an error if the process
+// may no longer act for its move. The check thus follows every read on which a write is based. See
+// "Stalled processes" in DESIGN.md.
 //
 // fence replaces the previous check, and must not be called while a write is in progress.
-func (e *endpoint) fence(confirm func(context.Context) error) {
+func (e *endpoint) fence(check func(context.Context) error) {
 	e.Fence = func(ctx context.Context, batch []storetype.Op) error {
-		if batch[0].Old.Key == keyspace.MetaKey { // it holds the move, so its compare-and-set is the check
+		if batch[0].Old.Key == keyspace.MetaKey { // editMove and startMove compare the move themselves
 			return nil
 		}
-		return confirm(ctx)
+		return check(ctx)
 	}
 }
 
-// fenceUntilTidied is the fence of a restore or an abandonment, which involves only this store. Both
-// can be repeated until the move has been tidied.
-func (e *endpoint) fenceUntilTidied(id clock.Micros) {
+// fenceUntilEnded is the fence of a restore or an abandonment, which involves only this store. began is
+// the move as the process found it. That move has already finished if the process repeats a restore
+// that was interrupted during its cleanup.
+func (e *endpoint) fenceUntilEnded(began *meta.Move) {
 	e.fence(func(ctx context.Context) error {
-		move, err := e.confirmLatest(ctx, id)
-		if err == nil && move.Tidied {
+		move, err := e.confirmLatest(ctx, began.ID)
+		if err == nil && (move.Finished != began.Finished || move.Tidied) {
 			return errEnded
 		}
 		return err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
@@ -62,7 +63,7 @@ func (e *endpoint) refreshCalendars(ctx context.Context, arrived map[string][]by
 			if text, ok := arrived[page[i].Key]; !ok || bytes.Equal(text, page[i].Spec) {
 				continue
 			}
-			if err := e.host.RefreshCalendar(ctx, &page[i]); err != nil {
+			if err := e.host.RefreshCalendar(ctx, strings.TrimPrefix(page[i].Key, keyspace.CalendarPrefix)); err != nil {
 				return err
 			}
 		}

@@ -82,10 +82,32 @@ func recall(ctx context.Context, source, target *endpoint, move *meta.Move) erro
 }
 
 // unsealUndelivered puts the sealed records that have not arrived in the target back into effect.
-func (m *migrator) unsealUndelivered(ctx context.Context, recs []storetype.Record) error {
+//
+// A record is unsealed only in the version that it had before the target was read, because a wind-up
+// in another process rewrites a seal before it delivers the record.
+func (m *migrator) unsealUndelivered(ctx context.Context, sealed []storetype.Record) error {
+	for keys := storeio.KeysOf(sealed); len(keys) > 0; {
+		recs, err := m.from.Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
+		if err != nil {
+			return err
+		}
+		missing, err := m.recallable(ctx, recs)
+		if err != nil {
+			return err
+		}
+		keys, err = m.unseal(ctx, missing, recs)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recallable returns the records that the move has sealed, and that are not in effect in the target.
+func (m *migrator) recallable(ctx context.Context, recs []storetype.Record) ([]*parcel, error) {
 	target, err := m.to.readMove(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	var sealed, missing []*parcel
@@ -100,25 +122,37 @@ func (m *migrator) unsealUndelivered(ctx context.Context, recs []storetype.Recor
 		}
 	}
 	sealed, err = m.undelivered(ctx, sealed)
-	if err != nil {
-		return err
-	}
-	missing = append(missing, sealed...)
+	return append(missing, sealed...), err
+}
 
-	keys := make([]string, len(missing))
-	for i, p := range missing {
-		keys[i] = p.rec.Key
+// unseal removes the seals of the parcels, and returns the keys of those that have changed since they
+// were read. read holds their records as stored.
+func (m *migrator) unseal(ctx context.Context, parcels []*parcel, read []storetype.Record) (changed []string, err error) {
+	stored := make(map[string]*storetype.Record, len(read))
+	for i := range read {
+		stored[read[i].Key] = &read[i]
 	}
 	home := &migrator{from: m.from, to: m.from}
 	home.receiver = &receiver{endpoint: m.from, move: m.move, prepare: home.prepare}
-	return m.from.updateKeys(ctx, keys, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
-		p := newParcel(rec)
-		switch {
-		case !m.owes(p):
-			return storeio.NoWrite()
-		case p.state.Transit.Waits(): // its counterpart may be in the target
-			return &storetype.Op{New: p.rec}, nil
+	ops := make([]storetype.Op, len(parcels))
+	for i, p := range parcels {
+		rec := stored[p.rec.Key]
+		op := &storetype.Op{New: p.rec}
+		if !p.state.Transit.Waits() { // a waiting job keeps waiting, because its counterpart may be in the target
+			op, err = home.arrive(p, rec)
+			if err != nil {
+				return nil, err
+			}
 		}
-		return home.arrive(p, rec)
-	})
+		op.Old = *rec
+		ops[i] = *op
+	}
+
+	results, err := m.from.Apply(ctx, ops)
+	for i := range results {
+		if results[i].Err != nil {
+			changed = append(changed, parcels[i].rec.Key)
+		}
+	}
+	return changed, err
 }

@@ -26,7 +26,7 @@ type Host interface {
 	Audit(ctx context.Context, did, detail string) error
 
 	// RefreshCalendar copies the dates of a stored calendar into the jobs that use it.
-	RefreshCalendar(ctx context.Context, calendar *storetype.Record) error
+	RefreshCalendar(ctx context.Context, name string) error
 
 	// ValidToken reports whether a record holds a token that is valid at the given time.
 	ValidToken(token *storetype.Record, now time.Time) bool

@@ -84,8 +84,8 @@ func decodeUnsealed[T any](rec *storetype.Record) (T, error) {
 
 // updateControl adds arrived entries to the value of a record. A sealed record counts as empty.
 //
-// It changes nothing once another migrator has delivered the shared records, because a user may have
-// ended those entries since.
+// In a migration, it changes nothing once another migrator has delivered the shared records, because
+// a user may have ended a hold, a cordon or an override since.
 func updateControl[T any](ctx context.Context, e *endpoint, key string, change func(*T) error) error {
 	return e.updateKeys(ctx, []string{key}, func(_ int, current *storetype.Record) (*storetype.Op, error) {
 		if move, err := e.readMove(ctx); err != nil || move != nil && move.Shared != 0 {

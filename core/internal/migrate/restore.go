@@ -55,7 +55,7 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 	if err != nil {
 		return err
 	}
-	e.fenceUntilTidied(move.ID)
+	e.fenceUntilEnded(move)
 	r.options.Merge = r.options.Merge || move.Merge // an interrupted merge continues as a merge
 	r.receiver, err = newReceiver(ctx, e, move, r.prepare)
 	if err != nil {

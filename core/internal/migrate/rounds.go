@@ -50,7 +50,7 @@ func (r *rounds) run(ctx context.Context) error {
 }
 
 func (r *rounds) round(ctx context.Context) error {
-	if err := r.confirm(ctx); err != nil { // ends a migrator that is only waiting
+	if err := r.confirm(ctx); err != nil { // stops a superseded migrator that has nothing to write
 		return err
 	}
 	if err := r.sessions.refresh(ctx, r.from); err != nil {

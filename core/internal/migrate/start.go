@@ -117,8 +117,8 @@ func deliverOrRecall(ctx context.Context, source, target *endpoint, outgoing, in
 }
 
 // windUp permanently stops an unfinished move, so that a new move can replace it. It passes the
-// sealed records to resolve, which must deliver or unseal those that have not arrived. windUp
-// rewrites every other record of the source, so that a stalled migrator cannot seal it later.
+// sealed records to resolve, which must deliver or unseal those that have not arrived. windUp first
+// rewrites each record of the source, so that a stalled migrator can neither seal nor unseal it later.
 func (m *migrator) windUp(ctx context.Context, move *meta.Move, resolve func(context.Context, []storetype.Record) error) error {
 	err := m.editBoth(ctx, move.ID, func(move *meta.Move) {
 		move.Stopping = true
@@ -140,10 +140,11 @@ func (m *migrator) windUp(ctx context.Context, move *meta.Move, resolve func(con
 	err = inParallel(ctx, transferWorkers, m.from.allPages(ctx), func(ctx context.Context, page []storetype.Record) error {
 		sealed := map[int]storetype.Record{}
 		err := m.from.updateRecords(ctx, page, func(i int, rec *storetype.Record) (*storetype.Op, error) {
+			delete(sealed, i) // after a conflict, the record may no longer be sealed
 			if meta.IsSealed(rec.State) {
 				sealed[i] = *rec
 			}
-			if rec.Version == 0 || meta.IsSealed(rec.State) || isLockOrGroup(rec.Key) {
+			if rec.Version == 0 || isLockOrGroup(rec.Key) {
 				return storeio.NoWrite()
 			}
 			return storeio.Rewrite(rec, rec.State), nil

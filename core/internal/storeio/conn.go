@@ -30,7 +30,8 @@ type Conn struct {
 	Epoch string
 
 	// Fence is optional, and is called before each transmission of a batch of writes, including a
-	// resend. If it returns an error, the call fails with that error instead of sending the batch.
+	// resend. If it returns an error, the call fails with that error instead of sending the batch. An
+	// earlier transmission may still have been applied.
 	Fence func(ctx context.Context, batch []storetype.Op) error
 }
 

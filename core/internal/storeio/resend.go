@@ -15,15 +15,22 @@ import (
 )
 
 // Resolve sends op and resends it until the result is definite or ctx is done. It also gives up if
-// the store has no quorum, or if the optional function tooLate returns true before a resend.
-// Concurrent calls share batches, so this is the path for requests that change one job.
-func (c *Client) Resolve(ctx context.Context, op *storetype.Op, tooLate func() bool) (storetype.Result, error) {
+// the store has no quorum. Concurrent calls share batches, so this is the path for requests that
+// change one job.
+//
+// The optional function beforeResend can return [ErrNoResend] to give up. Any other error counts as
+// a failed resend.
+func (c *Client) Resolve(ctx context.Context, op *storetype.Op, beforeResend func() error) (storetype.Result, error) {
 	var lost error // set if a response was lost, so the operation may still be applied
 	for attempt := range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
-		if attempt > 0 && tooLate != nil && tooLate() {
-			break
+		var r storetype.Result
+		var err error
+		if attempt > 0 && beforeResend != nil {
+			err = beforeResend()
 		}
-		r, err := c.Apply(ctx, op)
+		if err == nil {
+			r, err = c.Apply(ctx, op)
+		}
 		switch {
 		case err == nil && !errors.Is(r.Err, errs.ErrUncertain):
 			deletedEarlier := op.Delete && lost != nil && errors.Is(r.Err, errs.ErrConflict) && isResultOf(&r.Current, op)
@@ -45,8 +52,11 @@ func (c *Client) Resolve(ctx context.Context, op *storetype.Op, tooLate func() b
 
 // endsResends reports whether a caller that waits should stop resending a write whose result is unknown.
 func endsResends(err error) bool {
-	return errors.Is(err, errs.ErrClosed) || errors.Is(err, errs.ErrNoQuorum)
+	return errors.Is(err, errs.ErrClosed) || errors.Is(err, errs.ErrNoQuorum) || errors.Is(err, ErrNoResend)
 }
+
+// ErrNoResend stops the resends of a write whose result is unknown.
+var ErrNoResend = errors.New("the write was not resent, because the job could then run twice")
 
 // ErrResent marks the rejection of a change whose earlier transmission may have been applied.
 var ErrResent = errors.New("sent more than once")
@@ -76,7 +86,7 @@ func (c *Conn) applyBatch(ctx context.Context, ops []storetype.Op, results []sto
 	var fenced error
 	err := c.Retry(ctx, func(call context.Context) (err error) {
 		if c.Fence != nil {
-			fenced = c.Fence(ctx, ops) // its reads have their own retries, which may outlast one call
+			fenced = c.Fence(ctx, ops) // not call, because the fence's own retries can outlast that timeout
 		}
 		if fenced == nil {
 			pending, err = c.send(call, pending)
