@@ -2,7 +2,6 @@ package storeio
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +92,10 @@ func (c *Conn) applyBatch(ctx context.Context, ops []storetype.Op, results []sto
 		}
 		return err
 	})
-	return cmp.Or(fenced, err)
+	if fenced != nil {
+		return fenced
+	}
+	return err
 }
 
 // batchLength returns how many of the first operations fit into one batch.
