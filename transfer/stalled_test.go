@@ -25,10 +25,9 @@ func tick() core.Job {
 	return j
 }
 
-// wantEachTickOnce lets the sites run for a while, and checks that they have run each fire time of tick once.
+// wantEachTickOnce checks that the sites have run each fire time of tick once.
 func wantEachTickOnce(t *testing.T, a, b *site) {
 	t.Helper()
-	time.Sleep(10 * time.Second)
 	runs := append(a.ran("tick"), b.ran("tick")...)
 	slices.SortFunc(runs, func(x, y core.Run) int { return x.Fire.Compare(y.Fire) })
 	for i := 1; i < len(runs); i++ {
@@ -59,6 +58,7 @@ func TestStalledDeliveryDoesNotReachALaterMove(t *testing.T) {
 			t.Error(err)
 		}
 
+		time.Sleep(time.Minute)
 		wantEachTickOnce(t, a, b)
 	})
 }
@@ -258,6 +258,7 @@ func TestStalledAbandonmentLeavesAFinishedMigrationAlone(t *testing.T) {
 		first.wantStalled(t)
 		must(t, a.migrateTo(b))
 		first.wake()
+		time.Sleep(time.Minute)
 		wantEachTickOnce(t, a, b)
 	})
 }
