@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // A request is a client operation on a job. The client applies the request's events directly to the
@@ -42,12 +42,12 @@ type request struct {
 	err           error
 	needsSessions bool // the state transition needs to know which sessions are alive
 	done          bool
-	responseLost  bool // the response to an earlier attempt was lost
-	creationLost  bool // an earlier attempt may have created the job's record
 	storeFull     bool // the store had no room for the deleted job's tombstone
 
-	unconfirmed *unconfirmed
-	unreported  *unreportedWrite // the change that was sent last, unless that change was rejected
+	responseLost bool          // an earlier write may have been applied, because its response was lost
+	sent         time.Duration // monotonic time of the first such write, or else of the latest write
+	unconfirmed  *unconfirmed
+	unreported   *unreportedWrite // the change that was sent last, unless that change was rejected
 }
 
 // unconfirmed describes the record on which a request may or may not have been applied.
@@ -63,8 +63,7 @@ var errUnconfirmed = fmt.Errorf("the store's response was lost, so the request m
 // [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a
 // run.
 func (req *request) interrupted(err error) error {
-	mayBeApplied := req.unconfirmed != nil || req.creationLost || errors.Is(err, storeio.ErrResent)
-	if errors.Is(err, ErrUncertain) || !mayBeApplied {
+	if errors.Is(err, ErrUncertain) || !req.responseLost {
 		return err
 	}
 	return fmt.Errorf("%w; %w", err, errUnconfirmed)

@@ -46,6 +46,7 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 	if len(ops) == 0 {
 		return nil
 	}
+	now := s.clock.Now().Mono
 	a, err := s.store.Apply(ctx, ops)
 	for i, req := range sent {
 		committed := err == nil && a.Results[i].Err == nil
@@ -53,8 +54,8 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 			s.reportCommitted(req)
 		}
 		req.done = committed && len(req.effects.Remaining) == 0
-		uncertain := err != nil || errors.Is(a.Results[i].Err, ErrUncertain)
-		req.responseLost = !req.done && uncertain
+		req.responseLost = err == nil && errors.Is(a.Results[i].Err, ErrUncertain)
+		req.sent = now
 		if !req.done && !req.responseLost {
 			req.forgetRejected()
 		}

@@ -30,8 +30,6 @@ func (req *request) checkMove(move *meta.Move) error {
 	return nil
 }
 
-var errMayBeEvacuated = fmt.Errorf("%w during a migration", storeio.ErrNoResend)
-
 // checkEvacuation returns an error if the request must not create its job a second time. A move back
 // from a full store deletes the records that it moves, so the job could then exist in both stores. A
 // waiting job is safe, because the migration merges it with its counterpart.
@@ -41,7 +39,7 @@ func (s *Scheduler) checkEvacuation(ctx context.Context, req *request) error {
 	}
 	move, err := s.client.CurrentMove(ctx)
 	if err == nil && move.MayBeEvacuated() {
-		return errMayBeEvacuated
+		return fmt.Errorf("%w during a migration", storeio.ErrNoResend)
 	}
 	return err
 }

@@ -129,7 +129,7 @@ func (req *request) appliedBeforeSeal() bool {
 // probablyNew reports whether the request creates a job that is unlikely to exist. A recurring job
 // does not qualify, because programs put their recurring jobs again at every start.
 func (req *request) probablyNew() bool {
-	attempted := req.responseLost || req.rec.Key != ""
+	attempted := req.rec.Key != ""
 	needsRead := req.makeEvent != nil || req.server != ""
 	if needsRead || attempted || req.events[0].Type != step.EventPut {
 		return false
@@ -184,14 +184,11 @@ func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int)
 
 // write sends the request's operation and records the result in req.
 func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
-	var beforeResend func() error
-	if op.Old.Version == 0 {
-		beforeResend = s.creationGuard(ctx, req)
-		if req.creationLost {
-			if err := beforeResend(); err != nil {
-				return req.wrap(fmt.Errorf("%w; %w", err, errUnconfirmed))
-			}
-		}
+	beforeResend := func() error { return s.checkRepetition(ctx, req, op) }
+	if !req.responseLost {
+		req.sent = s.clock.Now().Mono
+	} else if err := beforeResend(); err != nil {
+		return req.wrap(err)
 	}
 
 	own := s.pod.Load()
@@ -200,11 +197,14 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 	s.client.SetTopic(op, TopicOf(op))
 
 	r, err := s.client.Resolve(ctx, op, beforeResend)
+	resent := errors.Is(r.Err, storeio.ErrResent)
+	if resent || errors.Is(err, ErrUncertain) {
+		req.responseLost = true
+	}
 	switch {
 	case errors.Is(cmp.Or(err, r.Err), ErrFull) && req.next.Mode == step.ModeDeleted && !op.Delete:
 		return req.retryWithoutTombstone(cmp.Or(err, r.Err))
-	case errors.Is(err, errMayBeEvacuated): // the next attempt can still find the job by reading
-		req.creationLost = true
+	case errors.Is(err, storeio.ErrNoResend): // the next attempt can still find the job by reading
 		return req.wrap(s.client.ConfirmCreation(ctx))
 	case err != nil:
 		return req.wrap(err)
@@ -218,12 +218,10 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 			return req.wrap(s.client.ConfirmCreation(ctx))
 		}
 	case errors.Is(r.Err, ErrConflict), errors.Is(r.Err, ErrMoved):
-		resent := errors.Is(r.Err, storeio.ErrResent)
-		if !resent && !req.responseLost {
+		if !req.responseLost {
 			req.forgetRejected()
 		}
 		if resent && op.Old.Version == 0 { // an earlier transmission may have created the job
-			req.creationLost = true
 			if err := s.client.ConfirmCreation(ctx); err != nil {
 				return req.wrap(err)
 			}
@@ -237,16 +235,18 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 	return nil
 }
 
-// creationGuard returns the check that precedes each repetition of a write that creates a job. A
-// repetition is safe only while the record of an earlier transmission would still be in the store.
-func (s *Scheduler) creationGuard(ctx context.Context, req *request) func() error {
-	began := s.clock.Now().Mono
-	return func() error {
-		if retention := req.effects.Spec.Retention; retention != 0 && s.clock.Now().Mono-began > retention/2 {
-			return storeio.ErrNoResend // the job may have run and expired
-		}
+// checkRepetition returns an error if a request must not send op, because an earlier write may have
+// been applied and the job's record may no longer show it.
+func (s *Scheduler) checkRepetition(ctx context.Context, req *request, op *Op) error {
+	spec := req.effects.Spec
+	storesOneOff := spec != nil && spec.OneOff() != 0
+	if storesOneOff && s.clock.Now().Mono-req.sent > spec.KeptFor().Duration()/2 {
+		return storeio.ErrNoResend // the job may have run and expired
+	}
+	if op.Old.Version == 0 {
 		return s.checkEvacuation(ctx, req)
 	}
+	return nil
 }
 
 // retryWithoutTombstone handles a full store's rejection of a deleted job's tombstone. It makes the

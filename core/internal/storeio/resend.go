@@ -85,7 +85,8 @@ func (c *Conn) applyBatch(ctx context.Context, ops []storetype.Op, results []sto
 	var fenced error
 	err := c.Retry(ctx, func(call context.Context) (err error) {
 		if c.Fence != nil {
-			fenced = c.Fence(ctx, ops) // not call, because the fence's own retries can outlast that timeout
+			// The fence gets the caller's context, because its own retries can outlast one call's timeout.
+			fenced = c.Fence(ctx, ops)
 		}
 		if fenced == nil {
 			pending, err = c.send(call, pending)
