@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -61,32 +60,22 @@ func TestOldBackendRejectsWrites(t *testing.T) {
 	})
 }
 
-// A stalledStore delays its first write.
-type stalledStore struct {
-	core.Store
-
-	once sync.Once
-}
-
-func (s *stalledStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if len(ops) > 0 {
-		s.once.Do(func() { <-time.After(time.Minute) })
-	}
-	return s.Store.Apply(context.WithoutCancel(ctx), ops)
-}
-
 // A client stalls between its check and its write for longer than the migration takes.
 func TestLateWriteIsReportedAndCollected(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, core.Options{}), newSite(t, core.Options{})
 		a.put(job("a", core.Manual(), ""))
-		client, err := core.New(&stalledStore{Store: a.store}, nil)
-		must(t, err)
-		result := make(chan error)
-		go func() { result <- client.Put(t.Context(), job("late", core.Manual(), "")) }()
-		time.Sleep(time.Second)
+		var err error
+		put := startCommand(stall{write: writeOf("job/late"), arrives: true}, func(connect func(core.Store) core.Store) {
+			var client *core.Scheduler
+			if client, err = core.New(connect(a.store), nil); err == nil {
+				err = client.Put(t.Context(), job("late", core.Manual(), ""))
+			}
+		})
+		put.wantStalled(t)
 		must(t, a.migrateTo(b))
-		wantError(t, <-result, core.ErrMigrated, "run belfry migrate again")
+		put.wake()
+		wantError(t, err, core.ErrMigrated, "run belfry migrate again")
 		must(t, a.migrateTo(b))
 		b.job("late")
 		b.job("a")

@@ -48,6 +48,7 @@ func TestStalledDeliveryDoesNotReachALaterMove(t *testing.T) {
 		a.put(tick())
 
 		first := startCommand(stall{write: deliveryOf("tick")}, migration(a, b))
+		first.wantStalled(t)
 		must(t, b.migrateTo(a))
 		pair{a, b}.migrate(1, 3, 0, nil)
 		time.Sleep(time.Second)
@@ -159,6 +160,7 @@ func TestStalledMigratorDoesNotReviveAnEndedHold(t *testing.T) {
 			return ops[0].Old.Key == "maintenance" && ops[0].Old.Version != 0 && !bytes.Contains(ops[0].New.State, []byte(`"moved"`))
 		}
 		first := startCommand(stall{write: changesHolds}, migration(a, b))
+		first.wantStalled(t)
 
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()
@@ -239,6 +241,7 @@ func TestStalledRestoreDoesNotRepeatATask(t *testing.T) {
 		first.wantStalled(t)
 		endsCleanup := func(ops []core.Op) bool { return bytes.Contains(ops[0].New.State, []byte(`"tidied"`)) }
 		second := startCommand(stall{write: endsCleanup}, restoration(b, file))
+		second.wantStalled(t)
 		defer second.wake()
 		time.Sleep(time.Hour)
 		first.wake()
@@ -286,20 +289,20 @@ func TestStalledMigratorKeepsANewerCalendar(t *testing.T) {
 	})
 }
 
-// A replyLosingStore loses the response to the first write that creates a task, and calls then.
+// A replyLosingStore loses the response to the first write that creates a task.
 type replyLosingStore struct {
 	core.Store
 
-	then func()
+	onLoss func() // called before the client learns of the loss
 }
 
 func (s *replyLosingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
 	applied, err := s.Store.Apply(ctx, ops)
-	if len(ops) == 0 || !strings.HasPrefix(ops[0].Old.Key, "job/work~") || s.then == nil {
+	if len(ops) == 0 || !strings.HasPrefix(ops[0].Old.Key, "job/work~") || s.onLoss == nil {
 		return applied, err
 	}
-	s.then()
-	s.then = nil
+	s.onLoss()
+	s.onLoss = nil
 	return core.Applied{Results: slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))}, nil
 }
 

@@ -84,7 +84,8 @@ func recall(ctx context.Context, source, target *endpoint, move *meta.Move) erro
 // unsealUndelivered puts the sealed records that have not arrived in the target back into effect.
 //
 // A record is unsealed only in the version that it had before the target was read, because a wind-up
-// in another process rewrites a seal before it delivers the record.
+// in another process rewrites a seal before it delivers the record. This process's wind-up has also
+// rewritten the records, so they are read again.
 func (m *migrator) unsealUndelivered(ctx context.Context, sealed []storetype.Record) error {
 	for keys := storeio.KeysOf(sealed); len(keys) > 0; {
 		recs, err := m.from.Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})
@@ -95,7 +96,7 @@ func (m *migrator) unsealUndelivered(ctx context.Context, sealed []storetype.Rec
 		if err != nil {
 			return err
 		}
-		keys, err = m.unseal(ctx, missing, recs)
+		keys, err = m.unseal(ctx, missing)
 		if err != nil {
 			return err
 		}
@@ -126,25 +127,20 @@ func (m *migrator) recallable(ctx context.Context, recs []storetype.Record) ([]*
 }
 
 // unseal removes the seals of the parcels, and returns the keys of those that have changed since they
-// were read. read holds their records as stored.
-func (m *migrator) unseal(ctx context.Context, parcels []*parcel, read []storetype.Record) (changed []string, err error) {
-	stored := make(map[string]*storetype.Record, len(read))
-	for i := range read {
-		stored[read[i].Key] = &read[i]
-	}
+// were read.
+func (m *migrator) unseal(ctx context.Context, parcels []*parcel) (changed []string, err error) {
 	home := &migrator{from: m.from, to: m.from}
 	home.receiver = &receiver{endpoint: m.from, move: m.move, prepare: home.prepare}
 	ops := make([]storetype.Op, len(parcels))
 	for i, p := range parcels {
-		rec := stored[p.rec.Key]
 		op := &storetype.Op{New: p.rec}
 		if !p.state.Transit.Waits() { // a waiting job keeps waiting, because its counterpart may be in the target
-			op, err = home.arrive(p, rec)
+			op, err = home.arrive(p, p.stored)
 			if err != nil {
 				return nil, err
 			}
 		}
-		op.Old = *rec
+		op.Old = *p.stored
 		ops[i] = *op
 	}
 

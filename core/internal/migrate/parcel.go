@@ -19,6 +19,7 @@ import (
 
 // A parcel is a record on its way from one store to another, or to or from a backup.
 type parcel struct {
+	stored  *storetype.Record // as read from the source
 	rec     storetype.Record  // without a seal
 	seal    *meta.Seal        // set if the record is already sealed in the source
 	history []storetype.Entry // in the order in which to write the entries
@@ -30,7 +31,7 @@ type parcel struct {
 }
 
 func newParcel(rec *storetype.Record) *parcel {
-	p := &parcel{}
+	p := &parcel{stored: rec}
 	p.seal, p.rec = meta.Unseal(rec)
 	if p.isJob() {
 		state, err := step.DecodeState(p.rec.State)
