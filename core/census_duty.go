@@ -247,14 +247,14 @@ func (t *censusTaker) advance(ctx context.Context) error {
 	if t.Done.Jobs > MaxSurvey {
 		return nil
 	}
-	_, err := t.host.scheduler.client.Resolve(ctx, &Op{Old: t.rec, Delete: true}, nil)
+	_, err := t.host.scheduler.client.Resolve(ctx, &Op{Old: t.rec, Delete: true})
 	return errors.Join(err, errCensusEnded)
 }
 
 // save writes the census. It fails if another pod has written the census in the meantime.
 func (t *censusTaker) save(ctx context.Context) error {
 	op := t.op(t.host.scheduler.clock.StoreTime(), t.host.stripes, t.dirty)
-	r, err := t.host.scheduler.client.Resolve(ctx, &op, nil)
+	r, err := t.host.scheduler.client.Resolve(ctx, &op)
 	err = errors.Join(err, r.Err)
 	if err == nil {
 		t.rec.Version = r.Version

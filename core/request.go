@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -44,41 +43,11 @@ type request struct {
 	done          bool
 	storeFull     bool // the store had no room for the deleted job's tombstone
 
-	responseLost bool          // an earlier write may have been applied, because its response was lost
-	sent         time.Duration // monotonic time of the first such write, or else of the latest write
-	unconfirmed  *unconfirmed
-	unreported   *unreportedWrite // the change that was sent last, unless that change was rejected
-}
+	unreported *unreportedWrite // the change that was sent last, unless that change was rejected
 
-// unconfirmed describes the record on which a request may or may not have been applied.
-type unconfirmed struct {
-	server     string
-	version    uint64
-	requestIDs []string
-}
-
-var errUnconfirmed = fmt.Errorf("the store's response was lost, so the request may or may not have been applied; check the job before you repeat the request: %w", ErrUncertain)
-
-// interrupted returns the error of a request that has stopped because of err. The error matches
-// [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a
-// run.
-func (req *request) interrupted(err error) error {
-	if errors.Is(err, ErrUncertain) || !req.responseLost {
-		return err
-	}
-	return fmt.Errorf("%w; %w", err, errUnconfirmed)
-}
-
-// unverifiable reports whether the record can no longer show that an unconfirmed request was not
-// applied. The record keeps only the latest request ids, and repeating the request could repeat a
-// run.
-func (req *request) unverifiable() bool {
-	u := req.unconfirmed
-	if u == nil || req.rec.Version <= u.version {
-		return false
-	}
-	req.unconfirmed = nil
-	return len(req.state.RequestIDs) >= step.MaxRequestIDs && !slices.Contains(u.requestIDs, req.state.RequestIDs[0])
+	responseLost      bool          // an earlier write may have been applied, because its response was lost
+	recognizableUntil time.Duration // monotonic time until which the job's record would show that write
+	unconfirmed       *unconfirmed
 }
 
 // forgetRejected discards the audit entry and the events of a change that the store has rejected.

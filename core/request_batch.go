@@ -54,8 +54,9 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 			s.reportCommitted(req)
 		}
 		req.done = committed && len(req.effects.Remaining) == 0
-		req.responseLost = err == nil && errors.Is(a.Results[i].Err, ErrUncertain)
-		req.sent = now
+		if err == nil && errors.Is(a.Results[i].Err, ErrUncertain) {
+			req.noteLostResponse(now)
+		}
 		if !req.done && !req.responseLost {
 			req.forgetRejected()
 		}

@@ -94,6 +94,10 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	if err != nil {
 		return req.wrap(err)
 	}
+	alreadyInEffect := !ok && req.err == nil && rec.Version != 0
+	if !alreadyInEffect && req.mayBeForgotten(s.clock.Now().Mono) {
+		return req.wrap(errForgotten)
+	}
 	if !ok {
 		req.done = req.err == nil
 		return nil
@@ -103,16 +107,6 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	}
 	op.Server = server
 	return s.write(ctx, req, &op)
-}
-
-// readIsStale reports whether the record that server returned is no newer than the version on which
-// that server rejected the request's resent write.
-func (req *request) readIsStale(server string) bool {
-	sent := req.unconfirmed
-	if sent == nil || sent.server != server {
-		return false
-	}
-	return req.rec.Version != 0 && req.rec.Version <= sent.version
 }
 
 // appliedBeforeSeal reports whether the request was applied just before its job moved to another
@@ -184,27 +178,16 @@ func (s *Scheduler) createUnread(ctx context.Context, req *request, stripes int)
 
 // write sends the request's operation and records the result in req.
 func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
-	beforeResend := func() error { return s.checkRepetition(ctx, req, op) }
-	if !req.responseLost {
-		req.sent = s.clock.Now().Mono
-	} else if err := beforeResend(); err != nil {
-		return req.wrap(err)
-	}
-
 	own := s.pod.Load()
 	local := own != nil && own.Expects(op, &req.effects)
 	op.Announce = op.Announce && !local
 	s.client.SetTopic(op, TopicOf(op))
 
-	r, err := s.client.Resolve(ctx, op, beforeResend)
-	resent := errors.Is(r.Err, storeio.ErrResent)
-	if resent || errors.Is(err, ErrUncertain) {
-		req.responseLost = true
-	}
+	r, err := storeio.Resolve(ctx, op, func(ctx context.Context, op *Op) (Result, error) { return s.transmit(ctx, req, op) })
 	switch {
 	case errors.Is(cmp.Or(err, r.Err), ErrFull) && req.next.Mode == step.ModeDeleted && !op.Delete:
 		return req.retryWithoutTombstone(cmp.Or(err, r.Err))
-	case errors.Is(err, storeio.ErrNoResend): // the next attempt can still find the job by reading
+	case errors.Is(err, storeio.ErrNoResend) && errors.Is(err, ErrUncertain): // the next attempt may find the job by reading
 		return req.wrap(s.client.ConfirmCreation(ctx))
 	case err != nil:
 		return req.wrap(err)
@@ -221,6 +204,7 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 		if !req.responseLost {
 			req.forgetRejected()
 		}
+		resent := errors.Is(r.Err, storeio.ErrResent)
 		if resent && op.Old.Version == 0 { // an earlier transmission may have created the job
 			if err := s.client.ConfirmCreation(ctx); err != nil {
 				return req.wrap(err)
@@ -231,20 +215,6 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 		}
 	default:
 		return req.wrap(r.Err)
-	}
-	return nil
-}
-
-// checkRepetition returns an error if a request must not send op, because an earlier write may have
-// been applied and the job's record may no longer show it.
-func (s *Scheduler) checkRepetition(ctx context.Context, req *request, op *Op) error {
-	spec := req.effects.Spec
-	storesOneOff := spec != nil && spec.OneOff() != 0
-	if storesOneOff && s.clock.Now().Mono-req.sent > spec.KeptFor().Duration()/2 {
-		return storeio.ErrNoResend // the job may have run and expired
-	}
-	if op.Old.Version == 0 {
-		return s.checkEvacuation(ctx, req)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ type Enqueued struct {
 // goroutine, use [Scheduler.EnqueueAll].
 //
 // An invalid task causes a [*FieldError]. If the error is [ErrUncertain], the task may have been
-// stored. You can safely repeat the call if the task has an ID.
+// stored. If the task has an ID, you can safely repeat the call within the task's retention.
 func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 	if s.opts.OnEnqueue == nil {
 		return s.enqueue(ctx, &task, nil)

@@ -84,7 +84,7 @@ func (s *Scheduler) createQueue(ctx context.Context, key string) error {
 		return err
 	}
 	op := Op{Old: Record{Key: key, Stripe: StripeOf(key, stripes)}, New: Record{State: []byte("{}")}}
-	result, err := s.client.Resolve(ctx, &op, nil)
+	result, err := s.client.Resolve(ctx, &op)
 	if errors.Is(result.Err, ErrConflict) {
 		return nil
 	}

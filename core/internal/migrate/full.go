@@ -85,7 +85,7 @@ func recall(ctx context.Context, source, target *endpoint, move *meta.Move) erro
 //
 // A record is unsealed only in the version that it had before the target was read, because a wind-up
 // in another process rewrites a seal before it delivers the record. This process's wind-up has also
-// rewritten the records, so they are read again.
+// rewritten the records, so unsealUndelivered reads them again.
 func (m *migrator) unsealUndelivered(ctx context.Context, sealed []storetype.Record) error {
 	for keys := storeio.KeysOf(sealed); len(keys) > 0; {
 		recs, err := m.from.Get(ctx, storetype.GetQuery{Keys: keys, Spec: true})

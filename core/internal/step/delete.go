@@ -30,7 +30,7 @@ func (s *stepper) remove() bool {
 	}
 
 	s.forgetSkips()
-	s.state.RemoveAt = s.lastActivity() + tombstoneRetention
+	s.state.RemoveAt = s.tombstoneExpiry()
 	s.state.Mode = ModeDeleted
 	s.state.Cursor = 0
 	s.state.OverlapUntil = 0
@@ -67,6 +67,26 @@ func (s *stepper) lastActivity() clock.Micros {
 	edited := clock.Micros(min(s.state.SpecRev, uint64(clock.MaxInstant)))
 	claimed := clock.Micros(min(s.state.Token, uint64(clock.MaxInstant)))
 	return max(s.state.Last, s.state.Manual, edited, claimed)
+}
+
+// tombstoneExpiry returns the time until which the job's tombstone is needed.
+func (s *stepper) tombstoneExpiry() clock.Micros {
+	if s.state.isMarker() { // a marker does not store its last activity, which may be recent
+		return min(s.state.RemoveAt, s.env.Now+tombstoneRetention)
+	}
+	return s.lastActivity() + tombstoneRetention
+}
+
+// RequestLifetime returns the minimum time for which a job's record shows that a request was applied.
+// After that time the job may have expired, or it may have been deleted and its tombstone removed.
+func RequestLifetime(spec *jobdef.Spec, request *Event) time.Duration {
+	switch {
+	case request.Debounces(): // the next call can replace the task's retention with the shortest one
+		return jobdef.LateOneOff.Duration()
+	case spec.OneOff() != 0:
+		return min(spec.KeptFor(), tombstoneRetention).Duration()
+	}
+	return tombstoneRetention.Duration()
 }
 
 // removalTime returns the time at which the record can be removed from the store, or 0 if the

@@ -1,10 +1,6 @@
 package step
 
-import (
-	"slices"
-
-	"github.com/belfry-io/belfry/core/internal/jobdef"
-)
+import "github.com/belfry-io/belfry/core/internal/jobdef"
 
 // markerRev is the revision of a marker's definition. Any later revision is a timestamp.
 const markerRev = 1
@@ -14,7 +10,7 @@ func (state *State) isMarker() bool { return state.SpecRev == markerRev && state
 
 // discardSucceeded replaces a task that has succeeded with a marker, if the task asks for that. The
 // marker keeps what a repeated Enqueue needs until the task's retention ends: the start time, the
-// queue for the access check, and the ID of the request that created the task.
+// queue for the access check, and the IDs of the requests that created or replaced the task.
 func (s *stepper) discardSucceeded() {
 	if s.spec == nil || !s.spec.Discard || s.state.Mode != ModeEnabled || !s.state.Idle() {
 		return
@@ -28,7 +24,7 @@ func (s *stepper) discardSucceeded() {
 		Compact:    s.state.Compact,
 		SpecRev:    markerRev,
 		RemoveAt:   s.removalTime(),
-		RequestIDs: slices.Clip(s.state.RequestIDs[:min(1, len(s.state.RequestIDs))]),
+		RequestIDs: s.state.RequestIDs,
 		Counts:     Counts{Fires: 1, Succeeded: 1},
 		Transit:    s.state.Transit,
 	}

@@ -16,20 +16,16 @@ import (
 // Resolve sends op and resends it until the result is definite or ctx is done. It also gives up if
 // the store has no quorum. Concurrent calls share batches, so this is the path for requests that
 // change one job.
-//
-// The optional function beforeResend can return [ErrNoResend] to give up. Any other error counts as
-// a failed resend.
-func (c *Client) Resolve(ctx context.Context, op *storetype.Op, beforeResend func() error) (storetype.Result, error) {
+func (c *Client) Resolve(ctx context.Context, op *storetype.Op) (storetype.Result, error) {
+	return Resolve(ctx, op, c.Apply)
+}
+
+// Resolve is like [Client.Resolve], but calls send for each transmission. send can return [ErrNoResend]
+// to give up.
+func Resolve(ctx context.Context, op *storetype.Op, send func(context.Context, *storetype.Op) (storetype.Result, error)) (storetype.Result, error) {
 	var lost error // set if a response was lost, so the operation may still be applied
-	for attempt := range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
-		var r storetype.Result
-		var err error
-		if attempt > 0 && beforeResend != nil {
-			err = beforeResend()
-		}
-		if err == nil {
-			r, err = c.Apply(ctx, op)
-		}
+	for range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
+		r, err := send(ctx, op)
 		switch {
 		case err == nil && !errors.Is(r.Err, errs.ErrUncertain):
 			deletedEarlier := op.Delete && lost != nil && errors.Is(r.Err, errs.ErrConflict) && isResultOf(&r.Current, op)

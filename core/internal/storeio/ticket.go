@@ -100,7 +100,7 @@ func (c *Client) movedAway(ctx context.Context, rec *storetype.Record) (bool, er
 func (c *Client) proposeTicket(ctx context.Context, rec *storetype.Record, proposal clock.Micros) (won bool, err error) {
 	op := Rewrite(rec, format.MarshalPlain(&ticketState{Last: proposal}))
 	op.Old = *rec
-	result, err := c.Resolve(ctx, op, nil)
+	result, err := c.Resolve(ctx, op)
 	switch {
 	case err != nil:
 		return false, err

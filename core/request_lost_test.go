@@ -1,0 +1,293 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
+)
+
+// The client resends its write for half of the task's retention, and then looks for the task.
+func TestEnqueueWithLostResponsesRunsOnce(t *testing.T) {
+	for _, outage := range []time.Duration{5 * time.Second, 10 * time.Minute} {
+		withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, store *clustertest.DistantStore, s *core.Scheduler) {
+			store.Lose.Store(true)
+			defer time.AfterFunc(outage, func() { store.Lose.Store(false) }).Stop()
+			e, err := clustertest.Work.Enqueue(t.Context(), s, 1, core.Task{Retention: time.Minute})
+			time.Sleep(11 * time.Minute)
+			if err != nil || e.Duplicate || len(c.Ran("")) != 1 {
+				t.Errorf("after %v: %+v, %v; ran %d times", outage, e, err, len(c.Ran("")))
+			}
+		})
+	}
+}
+
+// A stallAfterLossStore loses the response to the next write that changes a task. It delays the
+// response to that write, or to one later call, by ten minutes.
+type stallAfterLossStore struct {
+	core.Store
+
+	stallAt int // number of the delayed call, where the lost write is call 0
+	calls   int // number of calls since the lost write began
+}
+
+// count counts a call, and stalls if its turn has come.
+func (s *stallAfterLossStore) count() {
+	if s.calls == s.stallAt {
+		<-time.After(10 * time.Minute)
+	}
+	s.calls++
+}
+
+func (s *stallAfterLossStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	applied, err := s.Store.Apply(ctx, ops)
+	switch {
+	case err != nil || len(ops) == 0 || !strings.HasPrefix(ops[0].Old.Key, "job/"):
+	case s.calls > 0:
+		s.count()
+	case applied.Results[0].Err == nil:
+		applied.Results[0] = core.Result{Err: core.ErrUncertain}
+		s.count()
+	}
+	return applied, err
+}
+
+func (s *stallAfterLossStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	if s.calls > 0 && strings.HasPrefix(q.Keys[0], "job/") {
+		s.count()
+	}
+	return s.Store.Get(context.WithoutCancel(ctx), q)
+}
+
+// A task runs and expires while its client, whose response was lost, is stalled.
+func TestExpiredTaskIsNotCreatedAgain(t *testing.T) {
+	tasks := map[string]core.Task{
+		"without an ID": {Retention: time.Minute},
+		"with an ID":    {Retention: time.Minute, ID: "a"},
+		"replacement":   {Retention: time.Minute, ID: "a", Debounce: time.Second},
+	}
+	for name, task := range tasks {
+		for stallAt, call := range []string{"write", "resend", "read"} {
+			t.Run(name+", stalled "+call, func(t *testing.T) {
+				clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+					if task.Debounce != 0 {
+						_, err := clustertest.Work.Enqueue(t.Context(), c.Client(), 0, task)
+						c.Must(err)
+					}
+					s, err := core.New(&stallAfterLossStore{Store: c.Store.Connect(), stallAt: stallAt}, nil)
+					c.Must(err)
+
+					_, err = clustertest.Work.Enqueue(t.Context(), s, 1, task)
+					if !errors.Is(err, core.ErrUncertain) || !strings.Contains(err.Error(), "check whether the job has run") {
+						t.Errorf("the client got %v", err)
+					}
+					if time.Sleep(time.Minute); len(c.Ran("")) != 1 {
+						t.Errorf("the task ran %d times", len(c.Ran("")))
+					}
+				})
+			})
+		}
+	}
+}
+
+// A one-off job runs and expires while its client is stalled. Put must not report it as skipped.
+func TestPutOfAnExpiredJobIsUncertain(t *testing.T) {
+	for _, ids := range [][]string{{"a"}, {"a", "b"}} {
+		clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+			s, err := core.New(&stallAfterLossStore{Store: c.Store.Connect()}, nil)
+			c.Must(err)
+			jobs := make([]core.Job, len(ids))
+			for i, id := range ids {
+				jobs[i] = core.Job{ID: id, Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Retention: time.Minute}
+			}
+			if err := s.Put(t.Context(), jobs...); !errors.Is(err, core.ErrUncertain) || len(c.Ran("")) != len(ids) {
+				t.Errorf("%d runs of %v: %v", len(c.Ran("")), ids, err)
+			}
+		})
+	}
+}
+
+// Compare-and-set makes the resend of a change safe, so the task's retention does not limit it.
+func TestChangeIsResentBeyondTheRetention(t *testing.T) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		task, err := clustertest.Work.Enqueue(t.Context(), c.Client(), 1, core.Task{At: time.Now().Add(time.Hour), Retention: time.Minute})
+		c.Must(err)
+		outageEnd := time.Now().Add(10 * time.Minute)
+		dropWrites := func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+			if time.Now().Before(outageEnd) {
+				return core.Applied{Results: []core.Result{{Err: core.ErrUncertain}}}, nil
+			}
+			return send()
+		}
+		s, err := core.New(&clustertest.HookedStore{Store: c.Store.Connect(), OnApply: dropWrites}, nil)
+		c.Must(err)
+
+		_, err = s.RescheduleTask(t.Context(), task.Job, time.Time{})
+		if time.Sleep(time.Minute); err != nil || len(c.Ran("")) != 1 {
+			t.Errorf("the task ran %d times: %v", len(c.Ran("")), err)
+		}
+	})
+}
+
+// A resend waits behind the client's other writes until its task has run and expired.
+func TestQueuedResendIsWithdrawn(t *testing.T) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		store := &clustertest.HookedStore{Store: c.Store.Connect()}
+		s, err := core.New(store, nil)
+		c.Must(err)
+		var lose sync.Once
+		store.OnApply = func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+			if strings.HasPrefix(ops[0].Old.Key, "job/work~slow") {
+				<-time.After(2 * time.Minute)
+			}
+			applied, err := send()
+			if ops[0].Old.Key == "job/work~a" {
+				lose.Do(func() { applied.Results[0] = core.Result{Err: core.ErrUncertain} })
+			}
+			return applied, err
+		}
+
+		var wg sync.WaitGroup
+		for _, id := range []string{"a", "slow-1", "slow-2"} { // a client has two batches in flight
+			wg.Go(func() {
+				if _, err := clustertest.Work.Enqueue(t.Context(), s, 1, core.Task{ID: id, Retention: time.Minute}); err != nil {
+					t.Error(err)
+				}
+			})
+			synctest.Wait()
+		}
+		wg.Wait()
+		if time.Sleep(time.Minute); len(c.Ran("work~a")) != 1 {
+			t.Errorf("the task ran %d times", len(c.Ran("work~a")))
+		}
+	})
+}
+
+// An erraticStore loses the responses to half of all writes, and delays some responses for a long time.
+// It applies a write at once or not at all.
+type erraticStore struct {
+	core.Store
+
+	mu     sync.Mutex
+	random *rand.Rand
+}
+
+func (s *erraticStore) intN(n int) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.random.IntN(n)
+}
+
+func (s *erraticStore) delayResponse() {
+	delays := []time.Duration{0, 0, 0, 0, 0, 0, time.Second, 5 * time.Second, 20 * time.Second, 2 * time.Minute, 20 * time.Minute}
+	<-time.After(delays[s.intN(len(delays))])
+}
+
+func (s *erraticStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
+	defer s.delayResponse()
+	fate := s.intN(4)
+	sent := ops
+	if fate == 0 {
+		sent = nil
+	}
+	applied, err := s.Store.Apply(ctx, sent)
+	if err == nil && fate <= 1 {
+		applied.Results = slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))
+	}
+	return applied, err
+}
+
+func (s *erraticStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	s.delayResponse()
+	defer s.delayResponse()
+	return s.Store.Get(context.WithoutCancel(ctx), q)
+}
+
+// randomTask returns one of a few tasks. Only debounced calls give one ID different retentions.
+func randomTask(random *rand.Rand) core.Task {
+	kind := random.IntN(8)
+	task := core.Task{Discard: kind&1 != 0}
+	if kind&2 != 0 {
+		task.Retention = time.Minute
+	}
+	switch {
+	case kind&4 != 0:
+		task.ID = "debounced"
+		task.Debounce = time.Second
+	case random.IntN(2) == 0:
+		task.ID = fmt.Sprint(kind)
+	}
+	return task
+}
+
+// allowedRuns returns how often a task may run, according to the result of its Enqueue.
+func allowedRuns(task *core.Task, result core.Enqueued, err error) (least, most int) {
+	switch {
+	case errors.Is(err, core.ErrUncertain):
+		return 0, 1
+	case err != nil, result.Duplicate:
+		return 0, 0
+	case task.ID != "": // another call may delete or replace the task
+		return 0, 1
+	}
+	return 1, 1
+}
+
+// Clients with erratic connections enqueue tasks, while another client deletes some of them. Each call
+// has its own payload, whose runs must agree with the call's result.
+func TestLostResponsesNeverRepeatATask(t *testing.T) {
+	const seeds, calls = 4, 200
+	for seed := range uint64(seeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+				random := rand.New(rand.NewPCG(seed, 0))
+				clients := make([]*core.Scheduler, 20)
+				for i := range clients {
+					var err error
+					clients[i], err = core.New(&erraticStore{Store: c.Store.Connect(), random: rand.New(rand.NewPCG(seed, random.Uint64()))}, nil)
+					c.Must(err)
+				}
+
+				var tasks [calls]core.Task
+				var results [calls]core.Enqueued
+				var errs [calls]error
+				var wg sync.WaitGroup
+				for i := range calls {
+					tasks[i] = randomTask(random)
+					client := clients[random.IntN(len(clients))]
+					wg.Go(func() { results[i], errs[i] = clustertest.Work.Enqueue(t.Context(), client, i, tasks[i]) })
+					time.Sleep(time.Duration(random.IntN(30)) * time.Second)
+					if tasks[i].ID != "" && random.IntN(4) == 0 {
+						_ = c.Client().Delete(t.Context(), clustertest.Work.TaskID(tasks[i].ID)) // the task may not exist
+					}
+				}
+				wg.Wait()
+				time.Sleep(time.Minute)
+
+				var runs [calls]int
+				for _, run := range c.Ran("") {
+					var call int
+					c.Must(run.Payload.Decode(&call))
+					runs[call]++
+				}
+				for i := range calls {
+					if least, most := allowedRuns(&tasks[i], results[i], errs[i]); runs[i] < least || runs[i] > most {
+						t.Errorf("task %+v ran %d times after the result %+v, %v", tasks[i], runs[i], results[i], errs[i])
+					}
+				}
+				if len(c.Ran("")) < calls/4 {
+					t.Errorf("only %d tasks ran", len(c.Ran("")))
+				}
+			})
+		})
+	}
+}
