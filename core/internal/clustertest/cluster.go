@@ -21,6 +21,9 @@ type Cluster struct {
 	Running sync.WaitGroup
 	Pods    []*Pod
 
+	// Aliases are further names under which StartWith registers the handler "work".
+	Aliases []string
+
 	Mu     sync.Mutex
 	Runs   []Execution
 	Events []core.Event
@@ -74,7 +77,7 @@ func (c *Cluster) StartWith(store core.Store, opts core.Options, work core.Handl
 		c.T.Fatal(err)
 	}
 	p.Scheduler = s
-	s.Handle("work", func(ctx context.Context, run core.Run) error {
+	handler := func(ctx context.Context, run core.Run) error {
 		now := time.Now()
 		if now.Before(run.Fire) {
 			c.T.Errorf("%s started %v early", run, run.Fire.Sub(now))
@@ -86,7 +89,10 @@ func (c *Cluster) StartWith(store core.Store, opts core.Options, work core.Handl
 			return nil
 		}
 		return work(ctx, run)
-	})
+	}
+	for _, name := range append([]string{"work"}, c.Aliases...) {
+		s.Handle(name, handler)
+	}
 	ctx, stop := context.WithCancel(c.T.Context())
 	p.Stop = stop
 	c.Pods = append(c.Pods, p)

@@ -47,6 +47,11 @@ func TestIdlePeriod(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				c := clustertest.New(t)
+				// Each job that fails has its own handler. Otherwise a pod could count as failing, and its
+				// retries could wait for a healthy pod for longer than this test allows (R47).
+				for i := range 40 {
+					c.Aliases = append(c.Aliases, fmt.Sprint("work-", i))
+				}
 				var pods []*clustertest.Pod
 				var stores []*dueCountingStore
 				for i := range 3 {
@@ -81,9 +86,9 @@ func TestIdlePeriod(t *testing.T) {
 				if noWatch {
 					limit = 4 * time.Second
 				}
-				for i := range 40 { // vary the delay and the offset within the second
+				for i, handler := range c.Aliases { // vary the delay and the offset within the second
 					at := time.Now().Add(time.Duration(i+1) * 130 * time.Millisecond)
-					c.Put(core.Job{ID: fmt.Sprint("one-off-", i), Handler: "work", Schedule: core.At(at), Labels: map[string]string{"fails": "yes"}, Retry: core.Retry{Max: 1, Delay: 1700 * time.Millisecond}})
+					c.Put(core.Job{ID: fmt.Sprint("one-off-", i), Handler: handler, Schedule: core.At(at), Labels: map[string]string{"fails": "yes"}, Retry: core.Retry{Max: 1, Delay: 1700 * time.Millisecond}})
 					clustertest.AdvanceTime(7*time.Second + limit)
 					runs := c.Ran(fmt.Sprint("one-off-", i))
 					if len(runs) != 2 || runs[0].At.Sub(at) > limit {
