@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"testing"
 )
 
@@ -20,6 +21,9 @@ func lacks(path string, before, after any, same bool, changing ...string) []stri
 		a, ok := after.(map[string]any)
 		if !ok {
 			return []string{fmt.Sprintf("%s is %T", path, after)}
+		}
+		if !same && isSparseList(b) {
+			return lacks(path, slices.Collect(maps.Values(b)), slices.Collect(maps.Values(a)), false)
 		}
 		var all []string
 		for _, name := range slices.Sorted(maps.Keys(b)) {
@@ -58,6 +62,17 @@ func lacks(path string, before, after any, same bool, changing ...string) []stri
 	return nil
 }
 
+// isSparseList reports whether the keys of an object are indices instead of field names. The index of
+// a time bucket depends on when the test runs.
+func isSparseList(object map[string]any) bool {
+	for key := range object {
+		if _, err := strconv.Atoi(key); err != nil {
+			return false
+		}
+	}
+	return len(object) > 0
+}
+
 // merge returns one object with the fields of all the given objects.
 func merge(all []any) any {
 	fields := map[string]any{}
@@ -89,6 +104,25 @@ func TestLacks(t *testing.T) {
 	for _, c := range cases {
 		if got := lacks("$", before, c.after, c.same, "next"); !slices.Equal(got, c.want) {
 			t.Errorf("%v, same %v: %q, not %q", c.after, c.same, got, c.want)
+		}
+	}
+}
+
+func TestLacksInSparseLists(t *testing.T) {
+	t.Parallel()
+	type object = map[string]any
+	cases := []struct {
+		after      object
+		same, fits bool
+	}{
+		{object{"102": 2.0}, false, true},
+		{object{"102": 1.0}, true, false},
+		{object{"102": "1"}, false, false},
+		{object{}, false, false},
+	}
+	for _, c := range cases {
+		if got := lacks("$", object{"101": 1.0}, c.after, c.same); (len(got) == 0) != c.fits {
+			t.Errorf("%v, same %v: %q", c.after, c.same, got)
 		}
 	}
 }
