@@ -14,22 +14,35 @@ type Sample struct {
 	Uncertainty Micros // the true offset is at most Offset + Uncertainty
 }
 
-// Add keeps s if it is the best sample of its second. The largest offset is the best, because
-// network delay can only make an offset too small.
-func (w *SampleWindow) Add(s Sample) {
-	if old := &w[s.Second%Window]; old.Second != s.Second || s.Offset > old.Offset || old.Offset == 0 {
-		*old = s
+// merge combines two samples of one clock. The larger offset is the better one, because network delay
+// can only make an offset too small. The smaller uncertainty also holds for that offset.
+func (s Sample) merge(other Sample) Sample {
+	if s.Offset == 0 {
+		return other
 	}
+	uncertainty := min(s.Uncertainty, other.Uncertainty)
+	if other.Offset > s.Offset {
+		s = other
+	}
+	s.Uncertainty = uncertainty
+	return s
 }
 
-// Best returns the best sample in the window that ends at now.
+// Add merges s with the other samples of its second.
+func (w *SampleWindow) Add(s Sample) {
+	old := &w[s.Second%Window]
+	if old.Second != s.Second {
+		*old = Sample{}
+	}
+	*old = old.merge(s)
+}
+
+// Best merges the samples in the window that ends at now.
 func (w *SampleWindow) Best(now int64) Sample {
 	var best Sample
 	for _, s := range w {
-		valid := s.Offset != 0 && s.Second > now-Window
-		better := best.Offset == 0 || s.Offset > best.Offset
-		if valid && better {
-			best = s
+		if s.Offset != 0 && s.Second > now-Window {
+			best = best.merge(s)
 		}
 	}
 	return best

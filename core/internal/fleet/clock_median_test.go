@@ -23,6 +23,12 @@ func pollPeers(t *testing.T, m *SessionManager, skew time.Duration, names ...str
 // pollPeerClocks is like pollPeers, with a skew for each pod. It returns m's warnings.
 func pollPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Duration) []error {
 	t.Helper()
+	return readPeerClocks(t, m, skews, time.Time{})
+}
+
+// readPeerClocks is like pollPeerClocks, but the store has pushed the heartbeats if heard is not zero.
+func readPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Duration, heard time.Time) []error {
+	t.Helper()
 	now := m.clock.Now()
 	var sessions []storetype.Session
 	for name, skew := range skews {
@@ -30,7 +36,7 @@ func pollPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Durat
 		if err != nil {
 			t.Fatal(err)
 		}
-		session := storetype.Session{ID: name, Pod: name, Beat: 1, TTL: m.ttl, Info: info}
+		session := storetype.Session{ID: name, Pod: name, Beat: 1, TTL: m.ttl, Info: info, Heard: heard}
 		if known := m.peers[name]; known != nil {
 			session.Beat += known.Beat
 		}
@@ -144,5 +150,38 @@ func TestOneLateHeartbeatAfterAFreezeIsNoWrongClock(t *testing.T) {
 		if wrong := findWrongClocks(map[process]*peerClock{{}: &peer}, &clock.Bounds{Low: offset, High: offset}); len(wrong) > 0 {
 			t.Errorf("after the heartbeat of second %d, the clock counts as wrong", s.second)
 		}
+	}
+}
+
+// A new pod's first listings overtake the store's watch, so they bound its peers' clocks only roughly.
+// The pushed heartbeats that follow are delayed for longer than the polled ones were.
+func TestPolledHeartbeatsDoNotLetAFastClockRunAhead(t *testing.T) {
+	const interval = HeartbeatInterval / 2
+	for _, ahead := range []time.Duration{300 * ms, 1500 * ms, 2500 * ms} {
+		bubble.Test(t, func(t *testing.T) {
+			own := clock.New(func() time.Time { return time.Now().Add(ahead) })
+			m := NewSessionManager(nil, own, "self", 10*time.Second, Hooks{Self: func() Info { return Info{} }})
+			peers := map[string]time.Duration{"a": 0, "b": 0}
+			delayed := map[string]time.Duration{"a": -5 * ms, "b": -5 * ms}
+			for listing := range 10 {
+				if listing < 3 {
+					pollPeerClocks(t, m, peers)
+				} else {
+					readPeerClocks(t, m, delayed, time.Now())
+				}
+
+				now := own.Now()
+				claims := !own.Unreliable(now)
+				detectable := ahead > interval || listing >= 3
+				if early := time.Until(now.Store.Time()); claims && detectable && early > clock.Tolerance.Duration() {
+					t.Errorf("a clock that is %v fast: after listing %d, the pod claims %v early", ahead, listing, early)
+				}
+				if listing >= 3 && claims != (ahead < clock.MaxSkew) {
+					t.Errorf("a clock that is %v fast: after listing %d, the pod claims: %v", ahead, listing, claims)
+				}
+				time.Sleep(interval)
+				m.reachable += interval
+			}
+		})
 	}
 }

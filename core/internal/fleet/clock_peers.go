@@ -204,6 +204,11 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 	m.clock.SetBounds(allowed)
 	m.medians = []medianEstimate{{*allowed, now.Mono}}
 
+	// A pod whose clock is fast uses the upper bound. Polled heartbeats give only a rough one, so that
+	// pod waits for pushed heartbeats.
+	usesRoughBound := own > allowed.High && allowed.High > bounds.Low+clock.Tolerance
+	compared = compared && !usesRoughBound
+
 	// A live pod has normally sent a heartbeat after 2.5 intervals. The pod stops waiting for the
 	// rest if their clocks, however slow, cannot put the median behind the time that it uses.
 	proven := cappedBounds(own, clocks, 0)
