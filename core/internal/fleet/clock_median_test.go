@@ -29,10 +29,15 @@ func pollPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Durat
 // readPeerClocks is like pollPeerClocks, but the store has pushed the heartbeats if heard is not zero.
 func readPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Duration, heard time.Time) []error {
 	t.Helper()
-	now := m.clock.Now()
+	return listSessions(m, newHeartbeats(t, m, skews, heard))
+}
+
+// newHeartbeats returns the session of each named pod, with a heartbeat that m has not read.
+func newHeartbeats(t *testing.T, m *SessionManager, skews map[string]time.Duration, heard time.Time) []storetype.Session {
+	t.Helper()
 	var sessions []storetype.Session
 	for name, skew := range skews {
-		info, err := encodeInfo(&Info{Started: 1, Clock: clock.FromTime(time.Now().Add(skew)), Mono: clock.FromDuration(now.Mono)})
+		info, err := encodeInfo(&Info{Started: 1, Clock: clock.FromTime(time.Now().Add(skew)), Mono: clock.FromDuration(m.clock.Now().Mono)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,6 +47,12 @@ func readPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Durat
 		}
 		sessions = append(sessions, session)
 	}
+	return sessions
+}
+
+// listSessions lets m read the sessions, and returns m's warnings.
+func listSessions(m *SessionManager, sessions []storetype.Session) []error {
+	now := m.clock.Now()
 	m.findExpired(sessions, sessionsRead{clock: m.clock, sent: now.Mono, received: now.Mono})
 	return m.compareClocks(now)
 }
@@ -172,8 +183,7 @@ func TestPolledHeartbeatsDoNotLetAFastClockRunAhead(t *testing.T) {
 
 				now := own.Now()
 				claims := !own.Unreliable(now)
-				detectable := ahead > interval || listing >= 3
-				if early := time.Until(now.Store.Time()); claims && detectable && early > clock.Tolerance.Duration() {
+				if early := time.Until(now.Store.Time()); claims && early > clock.Tolerance.Duration() {
 					t.Errorf("a clock that is %v fast: after listing %d, the pod claims %v early", ahead, listing, early)
 				}
 				if listing >= 3 && claims != (ahead < clock.MaxSkew) {
@@ -184,4 +194,32 @@ func TestPolledHeartbeatsDoNotLetAFastClockRunAhead(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Every heartbeat is listed just before the store pushes it. The next listing reports its arrival,
+// which must bound the peer's clock.
+func TestLatePushBoundsAPolledHeartbeat(t *testing.T) {
+	const interval = HeartbeatInterval / 2
+	bubble.Test(t, func(t *testing.T) {
+		own := clock.New(func() time.Time { return time.Now().Add(300 * ms) })
+		m := NewSessionManager(nil, own, "self", 10*time.Second, Hooks{Self: func() Info { return Info{} }})
+		for heartbeat := 1; heartbeat <= 5; heartbeat++ {
+			sessions := newHeartbeats(t, m, map[string]time.Duration{"a": 0, "b": 0}, time.Time{})
+			listSessions(m, sessions)
+			for i := range sessions {
+				sessions[i].Heard = time.Now().Add(ms)
+			}
+			time.Sleep(interval)
+			listSessions(m, sessions)
+
+			now := own.Now()
+			if early := time.Until(now.Store.Time()); own.Unreliable(now) || early > clock.Tolerance.Duration() {
+				t.Errorf("after heartbeat %d, the pod is %v early; its clock is unreliable: %v", heartbeat, early, own.Unreliable(now))
+			}
+			if counted := m.clocks.byProcess[process{"a", 1}].heartbeats; counted != heartbeat {
+				t.Errorf("%d heartbeats were counted as %d", heartbeat, counted)
+			}
+			time.Sleep(interval)
+		}
+	})
 }

@@ -14,14 +14,27 @@ import (
 // clock. It is not safe for concurrent use.
 type peerClocks struct {
 	byProcess   map[process]*peerClock
-	heartbeats  map[string]uint64 // latest heartbeat number, by session
-	readBefore  bool              // the sessions have been read at least once
-	lastRequest time.Duration     // monotonic time at which the previous read was sent
-	ceiling     clock.Micros      // upper bound of the median at the previous comparison; 0 before the first
+	heartbeats  map[string]sampledHeartbeat // latest heartbeat, by session
+	readBefore  bool                        // the sessions have been read at least once
+	lastRequest time.Duration               // monotonic time at which the previous read was sent
+	ceiling     clock.Micros                // upper bound of the median at the previous comparison; 0 before the first
 }
 
 func newPeerClocks() peerClocks {
-	return peerClocks{byProcess: map[process]*peerClock{}, heartbeats: map[string]uint64{}}
+	return peerClocks{byProcess: map[process]*peerClock{}, heartbeats: map[string]sampledHeartbeat{}}
+}
+
+// A sampledHeartbeat is a heartbeat that has given a clock sample.
+type sampledHeartbeat struct {
+	number uint64
+	polled bool
+}
+
+// hasNewSample reports whether the session has a new heartbeat, or whether the store has pushed a
+// heartbeat that an earlier read found by polling.
+func (c *peerClocks) hasNewSample(session *storetype.Session) bool {
+	last := c.heartbeats[session.ID]
+	return last.number != session.Beat || last.polled && !session.Heard.IsZero()
 }
 
 // A process identifies a running pod across all its sessions, so that its clock is counted only
@@ -51,7 +64,7 @@ type sessionsRead struct {
 	sent, received time.Duration
 }
 
-// observe adds a clock sample if the session has a new heartbeat.
+// observe adds the clock sample of the session's heartbeat, if that sample is new.
 //
 // The sender read its clock before this pod saw the heartbeat, so the sample is a lower bound on
 // the offset. The upper bound depends on how the heartbeat arrived. A heartbeat that the store
@@ -59,13 +72,11 @@ type sessionsRead struct {
 // than the previous poll. Without a recent poll the sample has no upper bound, and earlier bounded
 // samples take precedence.
 func (c *peerClocks) observe(session *storetype.Session, info *Info, at sessionsRead) {
-	if info.Clock == 0 || session.Ended {
+	if info.Clock == 0 || session.Ended || !c.hasNewSample(session) {
 		return
 	}
-	if c.heartbeats[session.ID] == session.Beat {
-		return
-	}
-	c.heartbeats[session.ID] = session.Beat
+	repeated := c.heartbeats[session.ID].number == session.Beat
+	c.heartbeats[session.ID] = sampledHeartbeat{number: session.Beat, polled: session.Heard.IsZero()}
 	id := process{session.Pod, info.Started}
 	peer := c.byProcess[id]
 	if peer == nil {
@@ -84,11 +95,16 @@ func (c *peerClocks) observe(session *storetype.Session, info *Info, at sessions
 	}
 
 	peer.detectStep(info.Clock, info.Mono)
-	peer.addSample(clock.Sample{
+	sample := clock.Sample{
 		Second:      max(0, int64(heard/time.Second)),
 		Offset:      info.Clock - clock.FromDuration(heard),
 		Uncertainty: uncertainty,
-	})
+	}
+	if repeated && peer.heartbeats > 0 {
+		peer.samples.Add(sample) // the heartbeat narrows the bounds, but does not count twice
+	} else {
+		peer.addSample(sample)
+	}
 }
 
 // detectStep discards the samples if the peer's wall clock was set since its previous heartbeat.
@@ -124,7 +140,7 @@ func (p *peerClock) addSample(s clock.Sample) {
 func (c *peerClocks) finishRead(at sessionsRead, isKnown func(session string) bool, kept map[process]bool) {
 	c.readBefore = true
 	c.lastRequest = at.sent
-	maps.DeleteFunc(c.heartbeats, func(id string, _ uint64) bool { return !isKnown(id) })
+	maps.DeleteFunc(c.heartbeats, func(id string, _ sampledHeartbeat) bool { return !isKnown(id) })
 	maps.DeleteFunc(c.byProcess, func(id process, _ *peerClock) bool { return !kept[id] })
 }
 
@@ -158,7 +174,7 @@ func (m *SessionManager) sampleClocks(all []storetype.Session, at sessionsRead) 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i := range all {
-		if s := &all[i]; s.ID != m.session.ID && !s.Ended && m.clocks.heartbeats[s.ID] != s.Beat {
+		if s := &all[i]; s.ID != m.session.ID && !s.Ended && m.clocks.hasNewSample(s) {
 			info, _ := DecodeInfo(s.Info) // an empty Info has no sample
 			m.clocks.observe(s, &info, at)
 		}
@@ -204,10 +220,8 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 	m.clock.SetBounds(allowed)
 	m.medians = []medianEstimate{{*allowed, now.Mono}}
 
-	// A pod whose clock is fast uses the upper bound. Polled heartbeats give only a rough one, so that
-	// pod waits for pushed heartbeats.
-	usesRoughBound := own > allowed.High && allowed.High > bounds.Low+clock.Tolerance
-	compared = compared && !usesRoughBound
+	// Polled heartbeats give only rough bounds, so a new pod whose time could be early waits for pushed ones.
+	compared = compared && min(own, allowed.High) <= bounds.Low+clock.Tolerance
 
 	// A live pod has normally sent a heartbeat after 2.5 intervals. The pod stops waiting for the
 	// rest if their clocks, however slow, cannot put the median behind the time that it uses.

@@ -26,10 +26,14 @@ func (s noSessionHintsStore) Watch(ctx context.Context, fn func(core.Change)) er
 
 // addReadyPod starts another pod, and returns as soon as the pod is ready.
 func addReadyPod(c *clustertest.Cluster, store core.Store) {
+	limit := 2 * time.Second
+	if s, ok := store.(*clocklessStore); ok && s.log == nil {
+		limit = 3500 * time.Millisecond // the pod waits in vain for pushed heartbeats (R16)
+	}
 	name := fmt.Sprint("pod-", len(c.Pods))
 	p := c.StartWith(noSessionHintsStore{&clustertest.NetworkStore{Store: store, OneWay: 2 * time.Millisecond}}, core.Options{Name: name}, nil)
 	for start := time.Now(); !p.Ready(); <-time.After(time.Millisecond) {
-		if time.Since(start) > 2*time.Second {
+		if time.Since(start) > limit {
 			c.T.Fatalf("%s is not ready", name)
 		}
 	}
@@ -57,14 +61,17 @@ func TestRequestedRunReachesANewPod(t *testing.T) {
 		},
 	}
 	withClock := func(c *clustertest.Cluster) core.Store { return c.Store.Connect() }
-	withoutClock := func(c *clustertest.Cluster) core.Store { return &clocklessStore{Store: c.Store.Connect()} }
+	polled := func(c *clustertest.Cluster) core.Store { return &clocklessStore{Store: c.Store.Connect()} }
+	log := &heartbeatLog{heartbeats: map[string]loggedHeartbeat{}}
+	pushed := func(c *clustertest.Cluster) core.Store { return &clocklessStore{Store: c.Store.Connect(), log: log} }
 	fleets := map[string]struct {
 		pods    int
 		connect func(*clustertest.Cluster) core.Store
 	}{
-		"small":     {1, withClock},
-		"large":     {12, withClock},
-		"clockless": {2, withoutClock},
+		"small":             {1, withClock},
+		"large":             {12, withClock},
+		"clockless, polled": {2, polled},
+		"clockless, pushed": {2, pushed},
 	}
 	for name, request := range requests {
 		for kind, fleet := range fleets {
