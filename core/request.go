@@ -45,8 +45,7 @@ type request struct {
 
 	unreported *unreportedWrite // the change that was sent last, unless that change was rejected
 
-	responseLost      bool          // an earlier write may have been applied, because its response was lost
-	recognizableUntil time.Duration // monotonic time until which the job's record would show that write
+	recognizableUntil time.Duration // monotonic time until which the job's record would show a lost write; 0 if none was lost
 	unconfirmed       *unconfirmed
 }
 

@@ -57,7 +57,7 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 		if err == nil && errors.Is(a.Results[i].Err, ErrUncertain) {
 			req.noteLostResponse(now)
 		}
-		if !req.done && !req.responseLost {
+		if !req.done && !req.responseLost() {
 			req.forgetRejected()
 		}
 	}
@@ -69,7 +69,7 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 
 // mayHaveCreated reports whether the request's write in a batch may have created the job's record.
 func (req *request) mayHaveCreated() bool {
-	mayBeWritten := req.done || req.responseLost
+	mayBeWritten := req.done || req.responseLost()
 	return req.rec.Version == 0 && mayBeWritten
 }
 

@@ -32,22 +32,26 @@ type unconfirmed struct {
 // noteLostResponse records that the request's write, which was sent at the given monotonic time, may
 // have been applied.
 func (req *request) noteLostResponse(sent time.Duration) {
-	if req.responseLost {
+	if req.responseLost() {
 		return
 	}
-	req.responseLost = true
 	lifetime := step.RequestLifetime(cmp.Or(req.effects.Spec, req.spec), &req.events[0])
 	req.recognizableUntil = sent + lifetime/2 // the other half covers the time for which a write is in flight
 }
 
+// responseLost reports whether an earlier write may have been applied, because its response was lost.
+func (req *request) responseLost() bool {
+	return req.recognizableUntil != 0
+}
+
 // mayBeForgotten reports whether the record that showed a lost write may have been removed by now.
 func (req *request) mayBeForgotten(now time.Duration) bool {
-	return req.responseLost && now >= req.recognizableUntil
+	return req.responseLost() && now >= req.recognizableUntil
 }
 
 // transmit sends the request's operation once.
 func (s *Scheduler) transmit(ctx context.Context, req *request, op *Op) (Result, error) {
-	if req.responseLost && op.Old.Version == 0 {
+	if req.responseLost() && op.Old.Version == 0 {
 		return s.repeatCreation(ctx, req, op)
 	}
 	sent := s.clock.Now().Mono
@@ -101,7 +105,7 @@ func (req *request) unverifiable() bool {
 // [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a
 // run.
 func (req *request) interrupted(err error) error {
-	if errors.Is(err, ErrUncertain) || !req.responseLost {
+	if errors.Is(err, ErrUncertain) || !req.responseLost() {
 		return err
 	}
 	return fmt.Errorf("%w; %w", err, errUnconfirmed)

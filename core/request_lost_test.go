@@ -99,6 +99,73 @@ func TestExpiredTaskIsNotCreatedAgain(t *testing.T) {
 	}
 }
 
+// A stalled debounced call must not replace the payload of a task that was enqueued after its own.
+func TestStalledCallDoesNotReplaceANewerTask(t *testing.T) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		task := core.Task{ID: "a", Retention: time.Minute, Debounce: time.Minute}
+		s, err := core.New(&stallAfterLossStore{Store: c.Store.Connect(), stallAt: 1}, nil)
+		c.Must(err)
+		stalled := make(chan error)
+		go func() {
+			_, err := clustertest.Work.Enqueue(t.Context(), s, 1, task)
+			stalled <- err
+		}()
+		time.Sleep(9*time.Minute + 30*time.Second)
+		_, err = clustertest.Work.Enqueue(t.Context(), c.Client(), 2, task)
+		c.Must(err)
+		if err := <-stalled; !errors.Is(err, core.ErrUncertain) {
+			t.Errorf("the stalled client got %v", err)
+		}
+
+		time.Sleep(2 * time.Minute)
+		var payloads []int
+		for _, run := range c.Ran("") {
+			var payload int
+			c.Must(run.Payload.Decode(&payload))
+			payloads = append(payloads, payload)
+		}
+		if !slices.Equal(payloads, []int{1, 2}) {
+			t.Errorf("the runs had the payloads %v", payloads)
+		}
+	})
+}
+
+// A slowSettingsStore delays the first read of the store's settings after a lost write by ten minutes.
+type slowSettingsStore struct {
+	stallAfterLossStore
+
+	stalled bool
+}
+
+func (s *slowSettingsStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	if s.calls > 0 && !s.stalled && !strings.HasPrefix(q.Keys[0], "job/") {
+		s.stalled = true
+		<-time.After(10 * time.Minute)
+	}
+	return s.stallAfterLossStore.Get(ctx, q)
+}
+
+// A client checks for a migration before it resends a task. If the task expires during that check, the
+// client must not resend it.
+func TestStalledMigrationCheckDoesNotRepeatATask(t *testing.T) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		slowWrite := &clustertest.HookedStore{Store: c.Store.Connect()}
+		slowWrite.OnApply = func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+			<-time.After(10 * time.Second) // the client's cached settings expire
+			return send()
+		}
+		store := &slowSettingsStore{stallAfterLossStore: stallAfterLossStore{Store: slowWrite, stallAt: -1}}
+		s, err := core.New(store, nil)
+		c.Must(err)
+
+		_, err = clustertest.Work.Enqueue(t.Context(), s, 1, core.Task{Retention: time.Minute})
+		time.Sleep(time.Minute)
+		if !store.stalled || !errors.Is(err, core.ErrUncertain) || len(c.Ran("")) != 1 {
+			t.Errorf("the task ran %d times; the check stalled: %v; the client got %v", len(c.Ran("")), store.stalled, err)
+		}
+	})
+}
+
 // A one-off job runs and expires while its client is stalled. Put must not report it as skipped.
 func TestPutOfAnExpiredJobIsUncertain(t *testing.T) {
 	for _, ids := range [][]string{{"a"}, {"a", "b"}} {
@@ -138,7 +205,8 @@ func TestChangeIsResentBeyondTheRetention(t *testing.T) {
 	})
 }
 
-// A resend waits behind the client's other writes until its task has run and expired.
+// A resend that waits behind the client's other writes must be withdrawn before its task can expire, so
+// that the task runs once.
 func TestQueuedResendIsWithdrawn(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		store := &clustertest.HookedStore{Store: c.Store.Connect()}

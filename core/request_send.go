@@ -183,12 +183,12 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 	op.Announce = op.Announce && !local
 	s.client.SetTopic(op, TopicOf(op))
 
-	r, err := storeio.Resolve(ctx, op, func(ctx context.Context, op *Op) (Result, error) { return s.transmit(ctx, req, op) })
+	r, err := storeio.SendUntilDefinite(ctx, op, func(ctx context.Context, op *Op) (Result, error) { return s.transmit(ctx, req, op) })
 	switch {
 	case errors.Is(cmp.Or(err, r.Err), ErrFull) && req.next.Mode == step.ModeDeleted && !op.Delete:
 		return req.retryWithoutTombstone(cmp.Or(err, r.Err))
-	case errors.Is(err, storeio.ErrNoResend) && errors.Is(err, ErrUncertain): // the next attempt may find the job by reading
-		return req.wrap(s.client.ConfirmCreation(ctx))
+	case errors.Is(err, storeio.ErrNoResend) && errors.Is(err, ErrUncertain):
+		// The write may have been applied, so the next attempt looks for the job.
 	case err != nil:
 		return req.wrap(err)
 	case r.Err == nil:
@@ -197,24 +197,22 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 		if local {
 			own.Receive(op, r.Version, &req.next, &req.effects)
 		}
-		if op.Old.Version == 0 {
-			return req.wrap(s.client.ConfirmCreation(ctx))
-		}
 	case errors.Is(r.Err, ErrConflict), errors.Is(r.Err, ErrMoved):
-		if !req.responseLost {
+		if !req.responseLost() {
 			req.forgetRejected()
 		}
-		resent := errors.Is(r.Err, storeio.ErrResent)
-		if resent && op.Old.Version == 0 { // an earlier transmission may have created the job
-			if err := s.client.ConfirmCreation(ctx); err != nil {
-				return req.wrap(err)
-			}
+		if !errors.Is(r.Err, storeio.ErrResent) {
+			return nil
 		}
-		if resent && req.requestID != "" {
+		if req.requestID != "" {
 			req.unconfirmed = &unconfirmed{server: op.Server, version: req.rec.Version, requestIDs: req.state.RequestIDs}
 		}
 	default:
 		return req.wrap(r.Err)
+	}
+
+	if op.Old.Version == 0 { // one of the transmissions may have created the job
+		return req.wrap(s.client.ConfirmCreation(ctx))
 	}
 	return nil
 }

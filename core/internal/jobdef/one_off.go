@@ -53,6 +53,10 @@ func (s *Spec) AtLeastOnceTask() bool {
 // caller's latency and clock skew.
 const LateOneOff = clock.Minute
 
+// MinRetention is the smallest [Job.Retention]. A record must outlast [LateOneOff], because putting the
+// job again within that time would otherwise repeat its run.
+const MinRetention = LateOneOff
+
 // OneOffRetention is the default of [Job.Retention], and its minimum for a job that failed.
 const OneOffRetention = 7 * clock.Day
 

@@ -45,7 +45,7 @@ func (j Job) Validate() error {
 	c.Within("max_runs", j.MaxRuns, 0, 1<<40)
 	c.Within("keep", j.Keep, -1, storetype.MaxSlots)
 	if j.Retention != 0 {
-		c.Between("retention", j.Retention, LateOneOff.Duration(), validate.MaxDuration)
+		c.Between("retention", j.Retention, MinRetention.Duration(), validate.MaxDuration)
 	}
 
 	if j.Discard && !j.WaitsInLane() {

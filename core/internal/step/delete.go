@@ -82,7 +82,7 @@ func (s *stepper) tombstoneExpiry() clock.Micros {
 func RequestLifetime(spec *jobdef.Spec, request *Event) time.Duration {
 	switch {
 	case request.Debounces(): // the next call can replace the task's retention with the shortest one
-		return jobdef.LateOneOff.Duration()
+		return jobdef.MinRetention.Duration()
 	case spec.OneOff() != 0:
 		return min(spec.KeptFor(), tombstoneRetention).Duration()
 	}

@@ -17,12 +17,14 @@ import (
 // the store has no quorum. Concurrent calls share batches, so this is the path for requests that
 // change one job.
 func (c *Client) Resolve(ctx context.Context, op *storetype.Op) (storetype.Result, error) {
-	return Resolve(ctx, op, c.Apply)
+	return SendUntilDefinite(ctx, op, c.Apply)
 }
 
-// Resolve is like [Client.Resolve], but calls send for each transmission. send can return [ErrNoResend]
-// to give up.
-func Resolve(ctx context.Context, op *storetype.Op, send func(context.Context, *storetype.Op) (storetype.Result, error)) (storetype.Result, error) {
+// A SendFunc sends an operation once. It can return [ErrNoResend] to end the resends.
+type SendFunc func(context.Context, *storetype.Op) (storetype.Result, error)
+
+// SendUntilDefinite is like [Client.Resolve], but calls send for each transmission.
+func SendUntilDefinite(ctx context.Context, op *storetype.Op, send SendFunc) (storetype.Result, error) {
 	var lost error // set if a response was lost, so the operation may still be applied
 	for range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
 		r, err := send(ctx, op)
