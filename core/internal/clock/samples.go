@@ -14,8 +14,8 @@ type Sample struct {
 	Uncertainty Micros // the true offset is at most Offset + Uncertainty
 }
 
-// merge combines two samples of one clock. The larger offset is the better one, because network delay
-// can only make an offset too small. The smaller uncertainty also holds for that offset.
+// merge combines two samples of one clock. The larger offset is more accurate, because network delay
+// can only make an offset too small. The smaller uncertainty is also valid for the larger offset.
 func (s Sample) merge(other Sample) Sample {
 	if s.Offset == 0 {
 		return other

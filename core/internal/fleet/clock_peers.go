@@ -220,7 +220,8 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 	m.clock.SetBounds(allowed)
 	m.medians = []medianEstimate{{*allowed, now.Mono}}
 
-	// Polled heartbeats give only rough bounds, so a new pod whose time could be early waits for pushed ones.
+	// Polled heartbeats give only rough bounds, so a new pod whose time could be early waits for
+	// pushed heartbeats.
 	compared = compared && min(own, allowed.High) <= bounds.Low+clock.Tolerance
 
 	// A live pod has normally sent a heartbeat after 2.5 intervals. The pod stops waiting for the
