@@ -361,7 +361,7 @@ func (s *Scheduler) DeleteAll(ctx context.Context, ids ...string) (map[string]in
 		}
 		for _, req := range requests {
 			// ErrNotFound after a lost response means that the batch deleted the job.
-			deletedByBatch := req.responseLost() && errors.Is(req.err, ErrNotFound)
+			deletedByBatch := req.lost != nil && errors.Is(req.err, ErrNotFound)
 			if req.err != nil && !deletedByBatch {
 				errs.add(req.err)
 				continue

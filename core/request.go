@@ -3,7 +3,6 @@ package core
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -45,8 +44,9 @@ type request struct {
 
 	unreported *unreportedWrite // the change that was sent last, unless that change was rejected
 
-	recognizableUntil time.Duration // monotonic time until which the job's record would show a lost write; 0 if none was lost
-	unconfirmed       *unconfirmed
+	began       clock.Reading // when the request started to compute its write
+	lost        *lostWrite    // set if an earlier write may have been applied
+	unconfirmed *unconfirmed
 }
 
 // forgetRejected discards the audit entry and the events of a change that the store has rejected.

@@ -46,7 +46,6 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 	if len(ops) == 0 {
 		return nil
 	}
-	now := s.clock.Now().Mono
 	a, err := s.store.Apply(ctx, ops)
 	for i, req := range sent {
 		committed := err == nil && a.Results[i].Err == nil
@@ -55,9 +54,9 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 		}
 		req.done = committed && len(req.effects.Remaining) == 0
 		if err == nil && errors.Is(a.Results[i].Err, ErrUncertain) {
-			req.noteLostResponse(now)
+			req.noteLostResponse()
 		}
-		if !req.done && !req.responseLost() {
+		if !req.done && req.lost == nil {
 			req.forgetRejected()
 		}
 	}
@@ -69,7 +68,7 @@ func (s *Scheduler) writeAll(ctx context.Context, sent []*request, ops []Op) err
 
 // mayHaveCreated reports whether the request's write in a batch may have created the job's record.
 func (req *request) mayHaveCreated() bool {
-	mayBeWritten := req.done || req.responseLost()
+	mayBeWritten := req.done || req.lost != nil
 	return req.rec.Version == 0 && mayBeWritten
 }
 
@@ -77,6 +76,7 @@ func (req *request) mayHaveCreated() bool {
 // It returns the requests that need a write, with their operations. If several requests refer to
 // the same job, only the first is included.
 func (s *Scheduler) stepRequests(ctx context.Context, requests []*request, stripes int) (sent []*request, ops []Op, err error) {
+	began := s.clock.Now()
 	server, env, err := s.clientEnv(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -101,6 +101,7 @@ func (s *Scheduler) stepRequests(ctx context.Context, requests []*request, strip
 			continue
 		}
 		seen[req.id] = true
+		req.begin(began)
 		req.calendars = days
 		req.err = req.read(&recs[i])
 		if req.err != nil {

@@ -11,15 +11,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 var (
-	errUnconfirmed = fmt.Errorf("the store's response was lost, so the request may or may not have been applied; "+
-		"check the job before you repeat the request: %w", ErrUncertain)
-	errForgotten = fmt.Errorf("the store's response was lost, and the job's record may have expired since; "+
-		"check whether the job has run before you repeat the request: %w", ErrUncertain)
+	errUnconfirmed = fmt.Errorf("the store's response was lost, so %w; check the job before you repeat the request", ErrUncertain)
+	errForgotten   = fmt.Errorf("the store's response was lost, so %w, and the job's record may have expired since; "+
+		"check whether the job has run before you repeat the request", ErrUncertain)
 )
 
 // unconfirmed describes the record on which a request may or may not have been applied.
@@ -29,35 +29,57 @@ type unconfirmed struct {
 	requestIDs []string
 }
 
-// noteLostResponse records that the request's write, which was sent at the given monotonic time, may
-// have been applied.
-func (req *request) noteLostResponse(sent time.Duration) {
-	if req.responseLost() {
+// A lostWrite is a request's first write whose response was lost.
+type lostWrite struct {
+	confirmable time.Duration // time after the request's start for which the job's record would confirm the write
+	specRev     uint64        // revision of the job that the write changed
+}
+
+// begin records when the request starts to compute its write. A tombstone's lifetime counts from
+// that time, and not from the time at which the write is sent.
+func (req *request) begin(now clock.Reading) {
+	if req.lost == nil {
+		req.began = now
+	}
+}
+
+// noteLostResponse records that the request's write may have been applied.
+func (req *request) noteLostResponse() {
+	if req.lost != nil {
 		return
 	}
 	lifetime := step.RequestLifetime(cmp.Or(req.effects.Spec, req.spec), &req.events[0])
-	req.recognizableUntil = sent + lifetime/2 // the other half covers the time for which a write is in flight
+	req.lost = &lostWrite{
+		confirmable: lifetime / 2, // the write may be in flight for the rest of the lifetime
+		specRev:     req.state.SpecRev,
+	}
 }
 
-// responseLost reports whether an earlier write may have been applied, because its response was lost.
-func (req *request) responseLost() bool {
-	return req.recognizableUntil != 0
+// timeToConfirm returns for how much longer the job's record would confirm the lost write. It also
+// checks the wall clock, because the monotonic clock stops while the machine is suspended.
+func (req *request) timeToConfirm(now clock.Reading) time.Duration {
+	return req.lost.confirmable - max(now.Mono-req.began.Mono, now.Wall.Sub(req.began.Wall))
 }
 
-// mayBeForgotten reports whether the record that showed a lost write may have been removed by now.
-func (req *request) mayBeForgotten(now time.Duration) bool {
-	return req.responseLost() && now >= req.recognizableUntil
+// mayBeForgotten reports whether the record that a lost write produced may have been removed.
+func (req *request) mayBeForgotten(now clock.Reading) bool {
+	return req.lost != nil && req.timeToConfirm(now) <= 0
+}
+
+// deletesAnotherRevision reports whether the request would now delete a job that may have been
+// created after its lost write. Deleting an old job leaves no tombstone to confirm that write.
+func (req *request) deletesAnotherRevision() bool {
+	return req.lost != nil && req.next.Mode == step.ModeDeleted && req.state.SpecRev != req.lost.specRev
 }
 
 // transmit sends the request's operation once.
 func (s *Scheduler) transmit(ctx context.Context, req *request, op *Op) (Result, error) {
-	if req.responseLost() && op.Old.Version == 0 {
+	if req.lost != nil && op.Old.Version == 0 {
 		return s.repeatCreation(ctx, req, op)
 	}
-	sent := s.clock.Now().Mono
 	r, err := s.client.Apply(ctx, op)
 	if errors.Is(r.Err, ErrUncertain) {
-		req.noteLostResponse(sent)
+		req.noteLostResponse()
 	}
 	return r, err
 }
@@ -66,12 +88,12 @@ func (s *Scheduler) transmit(ctx context.Context, req *request, op *Op) (Result,
 // Such a write has no version to compare, so it would succeed a second time.
 func (s *Scheduler) repeatCreation(ctx context.Context, req *request, op *Op) (Result, error) {
 	// The timeout also withdraws a write that still waits for a shared batch.
-	ctx, cancel := context.WithTimeout(ctx, req.recognizableUntil-s.clock.Now().Mono)
+	ctx, cancel := context.WithTimeout(ctx, req.timeToConfirm(s.clock.Now()))
 	defer cancel()
 
 	err := s.checkEvacuation(ctx, req)
 	switch {
-	case req.mayBeForgotten(s.clock.Now().Mono):
+	case req.mayBeForgotten(s.clock.Now()):
 		return Result{}, storeio.ErrNoResend
 	case err != nil:
 		return Result{}, err
@@ -105,7 +127,7 @@ func (req *request) unverifiable() bool {
 // [ErrUncertain] if an earlier write may have been applied, because a retry could then repeat a
 // run.
 func (req *request) interrupted(err error) error {
-	if errors.Is(err, ErrUncertain) || !req.responseLost() {
+	if errors.Is(err, ErrUncertain) || req.lost == nil {
 		return err
 	}
 	return fmt.Errorf("%w; %w", err, errUnconfirmed)

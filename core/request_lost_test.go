@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -358,4 +359,108 @@ func TestLostResponsesNeverRepeatATask(t *testing.T) {
 			})
 		})
 	}
+}
+
+// loseFirstResponse returns a store that loses the response to its first write of a job. It calls
+// meanwhile before the client learns of the loss.
+func loseFirstResponse(store core.Store, meanwhile func()) core.Store {
+	var once sync.Once
+	return &clustertest.HookedStore{Store: store, OnApply: func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+		applied, err := send()
+		if err == nil && len(ops) > 0 && strings.HasPrefix(ops[0].Old.Key, "job/") {
+			once.Do(func() {
+				applied.Results = slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))
+				meanwhile()
+			})
+		}
+		return applied, err
+	}}
+}
+
+// A deletion whose response was lost must not delete a task that was enqueued afterwards with the same
+// ID. Only the deletion of a recent task leaves a tombstone, which confirms the request.
+func TestLostDeletionSparesANewerTask(t *testing.T) {
+	deletions := map[string]func(*testing.T, *core.Scheduler) error{
+		"Delete": func(t *testing.T, s *core.Scheduler) error { return s.Delete(t.Context(), "work~a") },
+		"DeleteAll": func(t *testing.T, s *core.Scheduler) error {
+			_, err := s.DeleteAll(t.Context(), "work~a", "work~b")
+			return err
+		},
+	}
+	for name, deleteTask := range deletions {
+		for _, age := range []time.Duration{time.Minute, 10*time.Minute - time.Second, 11 * time.Minute} {
+			t.Run(fmt.Sprint(name, " after ", age), func(t *testing.T) {
+				clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+					enqueue := func(id string, delay time.Duration) {
+						_, err := clustertest.Work.Enqueue(t.Context(), c.Client(), 1, core.Task{ID: id, At: time.Now().Add(delay)})
+						c.Must(err)
+					}
+					enqueue("a", time.Hour)
+					enqueue("b", time.Hour)
+					time.Sleep(age)
+					s, err := core.New(loseFirstResponse(c.Store.Connect(), func() {
+						<-time.After(30 * time.Second)
+						enqueue("a", time.Minute)
+					}), nil)
+					c.Must(err)
+
+					err = deleteTask(t, s)
+					mayBeUncertain := age > time.Minute && errors.Is(err, core.ErrUncertain)
+					if time.Sleep(2 * time.Minute); err != nil && !mayBeUncertain || len(c.Ran("work~a")) != 1 {
+						t.Errorf("the new task ran %d times; the client got %v", len(c.Ran("work~a")), err)
+					}
+				})
+			})
+		}
+	}
+}
+
+// A slowReadStore delays the first read of a job by eleven minutes.
+type slowReadStore struct {
+	core.Store
+
+	once sync.Once
+}
+
+func (s *slowReadStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	if strings.HasPrefix(q.Keys[0], "job/") {
+		s.once.Do(func() { <-time.After(11 * time.Minute) })
+	}
+	return s.Store.Get(ctx, q)
+}
+
+// A client that stalls before its write stores an old revision, so a deletion leaves no tombstone. The
+// client must not re-create the deleted job.
+func TestStallBeforeALostWriteDoesNotReviveAJob(t *testing.T) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		lossy := loseFirstResponse(c.Store.Connect(), func() { c.Must(c.Client().Delete(t.Context(), "a")) })
+		s, err := core.New(&slowReadStore{Store: lossy}, nil)
+		c.Must(err)
+
+		err = s.Put(t.Context(), core.Job{ID: "a", Handler: "work", Schedule: core.Every(time.Hour)})
+		if time.Sleep(time.Hour); !errors.Is(err, core.ErrUncertain) || len(c.Ran("")) != 0 {
+			t.Errorf("the deleted job ran %d times; the client got %v", len(c.Ran("")), err)
+		}
+	})
+}
+
+// The monotonic clock stops while a machine is suspended, so the wall clock must also end the resends.
+func TestSuspendedClientDoesNotResendATask(t *testing.T) {
+	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
+		var suspended atomic.Int64
+		dropAndSuspend := func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+			if len(ops) > 0 && strings.HasPrefix(ops[0].Old.Key, "job/") && suspended.CompareAndSwap(0, int64(time.Hour)) {
+				return core.Applied{Results: []core.Result{{Err: core.ErrUncertain}}}, nil
+			}
+			return send()
+		}
+		wallClock := func() time.Time { return time.Now().Add(time.Duration(suspended.Load())) }
+		s, err := core.New(&clustertest.HookedStore{Store: c.Store.Connect(), OnApply: dropAndSuspend}, &core.Options{Now: wallClock})
+		c.Must(err)
+
+		_, err = clustertest.Work.Enqueue(t.Context(), s, 1, core.Task{})
+		if time.Sleep(time.Minute); !errors.Is(err, core.ErrUncertain) || len(c.Ran("")) != 0 {
+			t.Errorf("the task ran %d times; the client got %v", len(c.Ran("")), err)
+		}
+	})
 }

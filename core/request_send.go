@@ -25,6 +25,7 @@ func (s *Scheduler) request(ctx context.Context, req *request) error {
 	if err != nil {
 		return req.wrap(err)
 	}
+	req.begin(s.clock.Now())
 	if req.probablyNew() {
 		if err := s.createUnread(ctx, req, stripes); err != nil {
 			return req.interrupted(err)
@@ -95,12 +96,15 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 		return req.wrap(err)
 	}
 	alreadyInEffect := !ok && req.err == nil && rec.Version != 0
-	if !alreadyInEffect && req.mayBeForgotten(s.clock.Now().Mono) {
+	if !alreadyInEffect && req.mayBeForgotten(s.clock.Now()) {
 		return req.wrap(errForgotten)
 	}
 	if !ok {
 		req.done = req.err == nil
 		return nil
+	}
+	if req.deletesAnotherRevision() {
+		return req.wrap(errUnconfirmed)
 	}
 	if err := s.addTicket(ctx, req, &op); err != nil {
 		return err
@@ -198,7 +202,7 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 			own.Receive(op, r.Version, &req.next, &req.effects)
 		}
 	case errors.Is(r.Err, ErrConflict), errors.Is(r.Err, ErrMoved):
-		if !req.responseLost() {
+		if req.lost == nil {
 			req.forgetRejected()
 		}
 		if !errors.Is(r.Err, storeio.ErrResent) {

@@ -29,8 +29,8 @@ type Enqueued struct {
 // goroutine, use [Scheduler.EnqueueAll].
 //
 // An invalid task causes a [*FieldError]. If the error is [ErrUncertain], the task may have been
-// stored. Repeating the call cannot run the task twice if it has an ID, has no [Task.Debounce], and
-// is still within its retention.
+// stored. You can safely repeat the call if the task has an ID, has no [Task.Debounce], and is
+// still within its retention.
 func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 	if s.opts.OnEnqueue == nil {
 		return s.enqueue(ctx, &task, nil)

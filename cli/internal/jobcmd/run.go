@@ -34,7 +34,7 @@ wait for the job's other runs.
 With --follow, the exit code is 0 if the run succeeded, 4 if it failed, timed out, was cancelled or
 was lost, and 5 if it had not ended when --for elapsed. Exit codes 1, 2 and 3 have their usual
 meanings. If the command exits with 1, 2 or 3, a run was started only if the command printed a trigger,
-or possibly if the error says that the request may or may not have been applied.
+or possibly if the error says that the write may or may not have been applied.
 
   belfry job run backup --follow
   belfry job run backup --follow --for 10m

@@ -79,6 +79,7 @@ func (s *stepper) tombstoneExpiry() clock.Micros {
 
 // RequestLifetime returns the minimum time for which a job's record shows that a request was applied.
 // After that time the job may have expired, or it may have been deleted and its tombstone removed.
+// The result does not apply to a deletion, whose own tombstone can be removed at once.
 func RequestLifetime(spec *jobdef.Spec, request *Event) time.Duration {
 	switch {
 	case request.Debounces(): // the next call can replace the task's retention with the shortest one
