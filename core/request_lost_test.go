@@ -32,6 +32,8 @@ func TestEnqueueWithLostResponsesRunsOnce(t *testing.T) {
 	}
 }
 
+func isJobKey(key string) bool { return strings.HasPrefix(key, "job/") }
+
 // A stallAfterLossStore loses the response to the next write that changes a task. It delays the
 // response to that write, or to one later call, by ten minutes.
 type stallAfterLossStore struct {
@@ -52,7 +54,7 @@ func (s *stallAfterLossStore) count() {
 func (s *stallAfterLossStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
 	applied, err := s.Store.Apply(ctx, ops)
 	switch {
-	case err != nil || len(ops) == 0 || !strings.HasPrefix(ops[0].Old.Key, "job/"):
+	case err != nil || len(ops) == 0 || !isJobKey(ops[0].Old.Key):
 	case s.calls > 0:
 		s.count()
 	case applied.Results[0].Err == nil:
@@ -63,7 +65,7 @@ func (s *stallAfterLossStore) Apply(ctx context.Context, ops []core.Op) (core.Ap
 }
 
 func (s *stallAfterLossStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if s.calls > 0 && strings.HasPrefix(q.Keys[0], "job/") {
+	if s.calls > 0 && isJobKey(q.Keys[0]) {
 		s.count()
 	}
 	return s.Store.Get(context.WithoutCancel(ctx), q)
@@ -131,31 +133,50 @@ func TestStalledCallDoesNotReplaceANewerTask(t *testing.T) {
 	})
 }
 
-// A slowSettingsStore delays the first read of the store's settings after a lost write by ten minutes.
-type slowSettingsStore struct {
-	stallAfterLossStore
+// loseFirstResponse returns a store that loses the response to its first write of a job. It calls
+// meanwhile before the client learns of the loss.
+func loseFirstResponse(store core.Store, meanwhile func()) core.Store {
+	var once sync.Once
+	return &clustertest.HookedStore{Store: store, OnApply: func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+		applied, err := send()
+		if err == nil && len(ops) > 0 && isJobKey(ops[0].Old.Key) {
+			once.Do(func() {
+				applied.Results = slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))
+				meanwhile()
+			})
+		}
+		return applied, err
+	}}
+}
 
+// A slowReadStore delays the first read of a key for which isSlow returns true.
+type slowReadStore struct {
+	core.Store
+
+	isSlow  func(key string) bool
+	delay   time.Duration
 	stalled bool
 }
 
-func (s *slowSettingsStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if s.calls > 0 && !s.stalled && !strings.HasPrefix(q.Keys[0], "job/") {
+func (s *slowReadStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
+	if !s.stalled && s.isSlow(q.Keys[0]) {
 		s.stalled = true
-		<-time.After(10 * time.Minute)
+		<-time.After(s.delay)
 	}
-	return s.stallAfterLossStore.Get(ctx, q)
+	return s.Store.Get(ctx, q)
 }
 
 // A client checks for a migration before it resends a task. If the task expires during that check, the
 // client must not resend it.
 func TestStalledMigrationCheckDoesNotRepeatATask(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
-		slowWrite := &clustertest.HookedStore{Store: c.Store.Connect()}
-		slowWrite.OnApply = func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+		lost := false
+		lossy := loseFirstResponse(c.Store.Connect(), func() {
+			lost = true
 			<-time.After(10 * time.Second) // the client's cached settings expire
-			return send()
-		}
-		store := &slowSettingsStore{stallAfterLossStore: stallAfterLossStore{Store: slowWrite, stallAt: -1}}
+		})
+		isCheck := func(key string) bool { return lost && !isJobKey(key) }
+		store := &slowReadStore{Store: lossy, isSlow: isCheck, delay: 10 * time.Minute}
 		s, err := core.New(store, nil)
 		c.Must(err)
 
@@ -361,22 +382,6 @@ func TestLostResponsesNeverRepeatATask(t *testing.T) {
 	}
 }
 
-// loseFirstResponse returns a store that loses the response to its first write of a job. It calls
-// meanwhile before the client learns of the loss.
-func loseFirstResponse(store core.Store, meanwhile func()) core.Store {
-	var once sync.Once
-	return &clustertest.HookedStore{Store: store, OnApply: func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-		applied, err := send()
-		if err == nil && len(ops) > 0 && strings.HasPrefix(ops[0].Old.Key, "job/") {
-			once.Do(func() {
-				applied.Results = slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))
-				meanwhile()
-			})
-		}
-		return applied, err
-	}}
-}
-
 // A deletion whose response was lost must not delete a task that was enqueued afterwards with the same
 // ID. Only the deletion of a recent task leaves a tombstone, which confirms the request.
 func TestLostDeletionSparesANewerTask(t *testing.T) {
@@ -415,26 +420,12 @@ func TestLostDeletionSparesANewerTask(t *testing.T) {
 	}
 }
 
-// A slowReadStore delays the first read of a job by eleven minutes.
-type slowReadStore struct {
-	core.Store
-
-	once sync.Once
-}
-
-func (s *slowReadStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if strings.HasPrefix(q.Keys[0], "job/") {
-		s.once.Do(func() { <-time.After(11 * time.Minute) })
-	}
-	return s.Store.Get(ctx, q)
-}
-
 // A client that stalls before its write stores an old revision, so a deletion leaves no tombstone. The
 // client must not re-create the deleted job.
 func TestStallBeforeALostWriteDoesNotReviveAJob(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		lossy := loseFirstResponse(c.Store.Connect(), func() { c.Must(c.Client().Delete(t.Context(), "a")) })
-		s, err := core.New(&slowReadStore{Store: lossy}, nil)
+		s, err := core.New(&slowReadStore{Store: lossy, isSlow: isJobKey, delay: 11 * time.Minute}, nil)
 		c.Must(err)
 
 		err = s.Put(t.Context(), core.Job{ID: "a", Handler: "work", Schedule: core.Every(time.Hour)})
@@ -449,7 +440,7 @@ func TestSuspendedClientDoesNotResendATask(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		var suspended atomic.Int64
 		dropAndSuspend := func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-			if len(ops) > 0 && strings.HasPrefix(ops[0].Old.Key, "job/") && suspended.CompareAndSwap(0, int64(time.Hour)) {
+			if len(ops) > 0 && isJobKey(ops[0].Old.Key) && suspended.CompareAndSwap(0, int64(time.Hour)) {
 				return core.Applied{Results: []core.Result{{Err: core.ErrUncertain}}}, nil
 			}
 			return send()

@@ -23,16 +23,11 @@ func pollPeers(t *testing.T, m *SessionManager, skew time.Duration, names ...str
 // pollPeerClocks is like pollPeers, with a skew for each pod. It returns m's warnings.
 func pollPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Duration) []error {
 	t.Helper()
-	return readPeerClocks(t, m, skews, time.Time{})
+	return listSessions(m, newHeartbeats(t, m, skews, time.Time{}))
 }
 
-// readPeerClocks is like pollPeerClocks, but the store has pushed the heartbeats if heard is not zero.
-func readPeerClocks(t *testing.T, m *SessionManager, skews map[string]time.Duration, heard time.Time) []error {
-	t.Helper()
-	return listSessions(m, newHeartbeats(t, m, skews, heard))
-}
-
-// newHeartbeats returns the session of each named pod, with a heartbeat that m has not read.
+// newHeartbeats returns the session of each named pod, with a heartbeat that m has not read. The store
+// has pushed the heartbeats if heard is not zero.
 func newHeartbeats(t *testing.T, m *SessionManager, skews map[string]time.Duration, heard time.Time) []storetype.Session {
 	t.Helper()
 	var sessions []storetype.Session
@@ -178,7 +173,7 @@ func TestPolledHeartbeatsDoNotLetAFastClockRunAhead(t *testing.T) {
 				if listing < 3 {
 					pollPeerClocks(t, m, peers)
 				} else {
-					readPeerClocks(t, m, delayed, time.Now())
+					listSessions(m, newHeartbeats(t, m, delayed, time.Now()))
 				}
 
 				now := own.Now()
