@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdline"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/completion"
+	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
 // Config provides the backends, streams and environment for [Main]. A field that is left at its
@@ -68,7 +69,7 @@ func Main(ctx context.Context, args []string, config Config) int {
 	defer env.Close()
 	app := newApp(env)
 	if len(args) > 0 && args[0] == completeCommand {
-		completion.Complete(ctx, env, app.Commands, args[1:])
+		completion.Complete(readonly.With(ctx), env, app.Commands, args[1:])
 		return ExitOK
 	}
 	call, err := cmdline.Normalize(app.Commands, args)

@@ -50,8 +50,14 @@ func runPod(t *testing.T, url string, opts core.Options) *core.Scheduler {
 // [waitfor.Limit] for the backend, unless args has its own --wait.
 func run(t *testing.T, url string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
+	return runMain(t, url, append([]string{"--wait", waitfor.Limit.String()}, args...)...)
+}
+
+// runMain is like run, but adds no arguments.
+func runMain(t *testing.T, url string, args ...string) (code int, stdout, stderr string) {
+	t.Helper()
 	var out, errs bytes.Buffer
-	code = Main(t.Context(), append([]string{"--wait", waitfor.Limit.String()}, args...), Config{
+	code = Main(t.Context(), args, Config{
 		Backends: all.Openers(), Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Version: "v0.0.0-test",
 		Env: func(name string) (string, bool) {
 			if name != cmdutil.EnvBackend {

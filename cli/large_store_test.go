@@ -47,8 +47,19 @@ func withLargeStore(t *testing.T, test func(*largeStore)) {
 	})
 }
 
-// grow adds jobs that are not due during a test, and waits for the census to count them.
+// grow adds jobs, and waits for the census to count them. The survey starts the census, as a
+// dashboard or the metrics would.
 func (l *largeStore) grow(n int, job core.Job) {
+	l.t.Helper()
+	l.add(n, job)
+	if _, err := l.s.Survey(l.t.Context(), core.SurveyQuery{}); err != nil {
+		l.t.Fatal(err)
+	}
+	<-time.After(20 * time.Second)
+}
+
+// add adds jobs that are not due during a test.
+func (l *largeStore) add(n int, job core.Job) {
 	l.t.Helper()
 	jobs := make([]core.Job, n)
 	for i := range jobs {
@@ -60,8 +71,6 @@ func (l *largeStore) grow(n int, job core.Job) {
 	if err := l.s.Put(l.t.Context(), jobs...); err != nil {
 		l.t.Fatal(err)
 	}
-	l.run("doctor")
-	<-time.After(20 * time.Second)
 }
 
 // run returns a command's exit code, its output and its number of reads.

@@ -84,6 +84,7 @@ func newApp(env *cmdutil.Env) *cli.App {
 		ExitErrHandler:            func(*cli.Context, error) {}, // Main decides on the exit code
 	}
 	cmdline.ConfigureCommands(app.Commands)
+	markReadOnly("", app.Commands)
 	return app
 }
 

@@ -6,13 +6,17 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
 // requestAll applies requests for different jobs in one batch, then retries the unfinished requests
 // individually. Each request's error is stored in its err field. If dry is true, requestAll
 // computes the results but writes nothing.
 func (s *Scheduler) requestAll(ctx context.Context, requests []*request, dry bool) error { //nolint:revive // a dry run shares all logic except the write
-	stripes, err := s.client.StripeCount(ctx)
+	if dry {
+		ctx = readonly.With(ctx)
+	}
+	stripes, err := s.client.Initialize(ctx)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 // response was lost is resent unchanged. After a conflict, the write is recomputed from the current
 // record.
 func (s *Scheduler) request(ctx context.Context, req *request) error {
-	stripes, err := s.client.StripeCount(ctx)
+	stripes, err := s.client.Initialize(ctx)
 	if err != nil {
 		return req.wrap(err)
 	}

@@ -186,7 +186,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 // waitForStore waits until the store responds, and returns its number of stripes.
 func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 	for range clock.Backoff(ctx, time.Second, time.Second) {
-		n, err := s.client.StripeCount(ctx)
+		n, err := s.client.Initialize(ctx)
 		switch {
 		case err == nil:
 			return n, nil

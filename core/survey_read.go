@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
 const (
@@ -148,8 +149,8 @@ func (v *surveyor) counting() bool {
 	return slices.ContainsFunc(v.Pods, func(p Pod) bool { return p.Session == v.census.Holder })
 }
 
-// scan reads up to MaxSurvey jobs, and reports whether those were all jobs. Otherwise it stores its
-// partial count as a new census, unless there is one.
+// scan reads up to MaxSurvey jobs, and reports whether those were all jobs. Otherwise it passes its
+// partial count to startCensus.
 func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 	seesAllJobs := v.access.AllowsAll(RoleViewer)
 	defer func() { v.scheduler.fewJobs.Store(all && seesAllJobs) }()
@@ -184,7 +185,7 @@ func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 			if !seesAllJobs { // the counts of one scope cannot start the census of the whole store
 				fresh = &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
 			}
-			return false, v.requestCensus(ctx, fresh)
+			return false, v.startCensus(ctx, fresh)
 		}
 	}
 	v.census = fresh
@@ -223,17 +224,36 @@ func (v *surveyor) sampleIsLarge(ctx context.Context, queues []string) (bool, er
 	return false, nil
 }
 
-// requestCensus stores c as the start of a census. A failed write is not an error, because a survey
-// must also work with a store that is full or read-only.
-func (v *surveyor) requestCensus(ctx context.Context, c *census) error {
+// startCensus stores the partial count c for a pod to continue, unless there is a census. A failed
+// write is not an error, because a survey must also work with a store that is full or read-only. A
+// read-only command finishes the count itself instead.
+func (v *surveyor) startCensus(ctx context.Context, c *census) error {
 	stripes, err := v.scheduler.client.StripeCount(ctx)
 	if err != nil || v.census != nil {
 		return err
 	}
 	v.census = c
+	if readonly.Is(ctx) {
+		return v.finishCensus(ctx)
+	}
 	op := c.op(v.now, stripes, true)
 	op.Announce = true
 	_, _ = v.scheduler.client.Apply(ctx, &op)
+	return nil
+}
+
+// finishCensus counts the jobs that the scan has not reached.
+func (v *surveyor) finishCensus(ctx context.Context) error {
+	rest := ListQuery{Prefix: keyspace.JobPrefix, After: v.census.After, Limit: MaxBatch}
+	for page, err := range jobPages(ctx, v.scheduler.store, rest, true) {
+		if err != nil {
+			return err
+		}
+		for i := range page {
+			v.census.count(&page[i])
+		}
+	}
+	v.census.finishPass(v.now)
 	return nil
 }
 

@@ -107,7 +107,7 @@ func (t *Task) runsInSequence() bool {
 func (b *taskBatch) store(ctx context.Context) {
 	if len(b.tasks) > 1 {
 		// A new client would otherwise read the metadata once for each worker. The workers report errors.
-		_, _ = b.scheduler.client.StripeCount(ctx)
+		_, _ = b.scheduler.client.Initialize(ctx)
 	}
 	for _, round := range b.rounds {
 		var ticket sharedTicket

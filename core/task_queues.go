@@ -79,7 +79,7 @@ func (s *Scheduler) queueNames(ctx context.Context) ([]string, []*fleet.Peer, er
 // arrive together, so the write shares batches and is resent like the tasks' own writes. It
 // needs no migration check, because the record only names a queue and the task's write is checked.
 func (s *Scheduler) createQueue(ctx context.Context, key string) error {
-	stripes, err := s.client.StripeCount(ctx)
+	stripes, err := s.client.Initialize(ctx)
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (s *Scheduler) beginLevelChange(ctx context.Context) (Upgrade, error) {
 	if err := requireAdmin(ctx); err != nil {
 		return Upgrade{}, err
 	}
-	if _, err := s.client.StripeCount(ctx); err != nil { // creates the metadata of an empty store
+	if _, err := s.client.Initialize(ctx); err != nil {
 		return Upgrade{}, err
 	}
 	move, err := s.client.CurrentMove(ctx)

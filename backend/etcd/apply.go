@@ -73,6 +73,10 @@ func (s *Store) applyPart(ctx context.Context, b *batch) error {
 		return err
 	}
 	g, err := s.currentGuard(ctx)
+	if errors.Is(err, errNoEpoch) && len(b.Ops) == 0 {
+		b.answered = true
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
 // An epoch is the value of the epoch key.
@@ -167,8 +168,10 @@ func (s *Store) currentGuard(ctx context.Context) (*guard, error) {
 	return &g, nil
 }
 
+var errNoEpoch = errors.New("the store is empty, and a read-only command does not initialize it")
+
 // loadEpoch reads the epoch, either for the first time or to check whether the store has been
-// adopted. It creates the first epoch of a new store.
+// adopted. It creates the first epoch of a new store, unless ctx is read-only.
 func (s *Store) loadEpoch(ctx context.Context, g *guard) error {
 	for try := 1; ; try++ {
 		kv, h, err := s.readEpoch(ctx)
@@ -177,6 +180,9 @@ func (s *Store) loadEpoch(ctx context.Context, g *guard) error {
 		}
 		if kv != nil || g.text != "" {
 			return s.tracker.checkEpoch(g, kv, h)
+		}
+		if readonly.Is(ctx) {
+			return errNoEpoch
 		}
 		_, err = s.writeEpoch(ctx, epoch{ID: table.NewEpoch()}, nil)
 		if err != nil && (!errors.Is(err, core.ErrUncertain) || try == maxAttempts) {

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
 // maxRedirects is the maximum number of times Apply sends a round of calls when the data has moved
@@ -93,7 +94,7 @@ func (s *Store) applyRound(ctx context.Context, b *batch) error {
 		calls := s.newCalls(v, b, round)
 		begin := time.Now()
 		s.send(ctx, v, calls)
-		if !b.needsInit && s.needsFirstEpoch(calls) {
+		if !b.needsInit && !readonly.Is(ctx) && s.needsFirstEpoch(calls) {
 			b.needsInit = true
 			try--
 			continue

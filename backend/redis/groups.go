@@ -38,6 +38,10 @@ type groupState struct {
 	ranges, page, count      *goredis.Script // preceded by the guard
 	countAll, gather, repair *goredis.Script
 
+	// Only a pod's reads move and repair entries. Older pods cannot see the group index, so a move by
+	// any other client could hide tasks from the only pods that there are.
+	isPod atomic.Bool
+
 	batch       int   // entries that one script call moves
 	readPause   pause // follows a read that the guard has ended
 	repairPause pause // follows a repair that changed nothing
@@ -112,7 +116,7 @@ func (s *Store) readGroups(ctx context.Context, r *readPipeline, q core.DueQuery
 		return list, ok, err
 	}
 	s.groups.readPause.start()
-	if reply == int64(groupFormat) {
+	if reply == int64(groupFormat) && s.groups.isPod.Load() {
 		_, _ = s.gather(ctx, r, "") // the read must also succeed on a server that rejects writes
 	}
 	return nil, false, nil
@@ -158,7 +162,7 @@ func (s *Store) dropStale(ctx context.Context, r *readPipeline, entries []entry,
 			stale = append(stale, entries[i].key)
 		}
 	}
-	if len(stale) == 0 || s.groups.repairPause.active() {
+	if len(stale) == 0 || !s.groups.isPod.Load() || s.groups.repairPause.active() {
 		return
 	}
 	if changes, _ := s.repair(ctx, r, stale); changes == 0 { // after an error, a later read tries again

@@ -30,6 +30,16 @@ func openOlder(t *testing.T, url string) *Store {
 	return s
 }
 
+// openAsPod returns a client with a session, whose reads maintain the group index.
+func openAsPod(t *testing.T, url string) *Store {
+	t.Helper()
+	s := open(t, url)
+	if _, err := s.OpenSession(t.Context(), core.Session{ID: "pod", TTL: time.Minute}); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
 func groupTime(offset int) time.Time { return time.UnixMicro(firstGroupScore + int64(offset)).UTC() }
 
 func groupQuery(from, to int) core.DueQuery {
@@ -149,7 +159,7 @@ func TestGroupIndexMatchesMemoryStore(t *testing.T) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
 			url := r.URL(fmt.Sprint("prefix=seed", seed))
-			m := &groupModel{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, current: open(t, url), older: openOlder(t, url), want: memory.New()}
+			m := &groupModel{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, current: openAsPod(t, url), older: openOlder(t, url), want: memory.New()}
 			m.current.groups.batch = 4
 			for range 250 {
 				switch level := min(2, 1+m.IntN(3)); m.IntN(8) {
@@ -173,7 +183,7 @@ func TestGroupIndexMatchesMemoryStore(t *testing.T) {
 func TestGroupReadTakesOneRange(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t)
-	s, admin := open(t, r.URL("")), raw(t, r)
+	s, admin := openAsPod(t, r.URL("")), raw(t, r)
 	stepTo(t, s, 2)
 	addGroupEntries(t, openOlder(t, r.URL("")), 0, 10)
 	if _, err := s.Adopt(t.Context()); err != nil {
@@ -191,11 +201,33 @@ func TestGroupReadTakesOneRange(t *testing.T) {
 	}
 }
 
+// Older pods cannot see the group index, so a dashboard or a command must not move their tasks there.
+func TestReadsWithoutASessionLeaveTheGroupIndexAlone(t *testing.T) {
+	t.Parallel()
+	r := proctest.StartRedis(t)
+	s, older, admin := open(t, r.URL("")), openOlder(t, r.URL("")), raw(t, r)
+	stepTo(t, s, 2)
+	addGroupEntries(t, s, 0, 5)
+	addGroupEntries(t, older, 5, 10)
+	apply(t, older, core.Op{Old: get(t, older, "task0"), Delete: true}) // leaves a stale entry
+
+	changes := func() string {
+		return parseInfo(admin.Info(t.Context(), "persistence").Val())["rdb_changes_since_last_save"]
+	}
+	before := changes()
+	if got := dueOverPages(t, s, groupQuery(0, 10)); len(got) != 9 {
+		t.Errorf("read %v, want 9 tasks", got)
+	}
+	if after := changes(); after != before || before == "" {
+		t.Errorf("the server counts %q changes before the read and %q after it", before, after)
+	}
+}
+
 func TestGroupIndexOnServerThatRejectsWrites(t *testing.T) {
 	t.Parallel()
 	for _, setting := range []string{"maxmemory", "min-replicas-to-write"} {
 		r := proctest.StartRedis(t)
-		s, older := open(t, r.URL("")), openOlder(t, r.URL(""))
+		s, older := openAsPod(t, r.URL("")), openOlder(t, r.URL(""))
 		stepTo(t, s, 2)
 		addGroupEntries(t, s, 0, 5)
 		addGroupEntries(t, older, 5, 10)

@@ -18,6 +18,12 @@ import (
 // failover could expire a session before its TTL had really elapsed.
 var _ core.Locker = (*core.RecordLocker)(nil)
 
+// OpenSession implements [core.Locker].
+func (s *Store) OpenSession(ctx context.Context, session core.Session) (core.Session, error) {
+	s.groups.isPod.Store(true)
+	return s.RecordLocker.OpenSession(ctx, session)
+}
+
 // maxSessionsPerShard limits how many keys scanSessions reads from one shard. If a shard reaches
 // the limit, sessions are listed in pages instead.
 const maxSessionsPerShard = 100

@@ -57,6 +57,7 @@ func rules() []rule {
 		membudget = "internal/base/membudget"
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
+		readonly  = "internal/base/readonly"
 		termtext  = "internal/termtext"
 		textfile  = "internal/base/textfile"
 		timetext  = "internal/base/timetext"
@@ -67,7 +68,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", notifykey, "internal/base/prunetext", timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", notifykey, "internal/base/prunetext", readonly, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -80,6 +81,7 @@ func rules() []rule {
 		{dir: jobsyntax},
 		{dir: notifykey},
 		{dir: "internal/base/prunetext"},
+		{dir: readonly},
 		{dir: timetext},
 		{dir: topic},
 		{dir: watchgap},
@@ -92,9 +94,9 @@ func rules() []rule {
 		{dir: remote, own: []string{"core", table}},
 		{dir: storeurl, own: []string{"core", textfile}},
 		{dir: "backend/memory", own: []string{"core", table}, tests: []string{watchgap}},
-		{dir: "backend/redis", own: []string{"core", "backend", expiry, remote, storeurl, table, textfile, topic, watchgap}, external: []string{goRedis}},
+		{dir: "backend/redis", own: []string{"core", "backend", expiry, readonly, remote, storeurl, table, textfile, topic, watchgap}, external: []string{goRedis}},
 		{
-			dir: "backend/etcd", own: []string{"core", "backend", expiry, pack, remote, storeurl, table, textfile, topic, watchgap},
+			dir: "backend/etcd", own: []string{"core", "backend", expiry, pack, readonly, remote, storeurl, table, textfile, topic, watchgap},
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{

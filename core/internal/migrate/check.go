@@ -130,7 +130,8 @@ func (m *migrator) sameStore(ctx context.Context, pods livePods) (bool, error) {
 			return true, nil
 		}
 	}
-	if m.from.Epoch != m.to.Epoch || len(pods.source)+len(pods.target) > 0 {
+	unused := m.from.Epoch == "" // a dry run gives an empty store no epoch
+	if unused || m.from.Epoch != m.to.Epoch || len(pods.source)+len(pods.target) > 0 {
 		return false, nil
 	}
 

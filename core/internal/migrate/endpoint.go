@@ -40,7 +40,7 @@ func newEndpoint(ctx context.Context, host Host) (*endpoint, error) {
 	}
 	e := endpointOf(host)
 	err := e.Retry(ctx, func(ctx context.Context) (err error) {
-		if _, err := e.Client.StripeCount(ctx); err != nil {
+		if _, err := e.Client.Initialize(ctx); err != nil {
 			return err
 		}
 		e.Epoch, err = host.Connect(ctx)

@@ -28,7 +28,8 @@ type Client struct {
 	stripes atomic.Int64 // 0 until the metadata record has been read
 	move    atomic.Pointer[knownSettings]
 
-	upgraded atomic.Bool
+	upgraded    atomic.Bool
+	initialized atomic.Bool // see Initialize
 }
 
 // A Stamp identifies the server and the epoch of a response from the store.
@@ -42,8 +43,8 @@ type Stamp struct {
 // because a job that is created with an outdated epoch counts as restored by a rollback (R19).
 const stampLifetime = 100 * time.Millisecond
 
-// NewClient returns a client that has not accessed the store yet. If standby is true, its first
-// access puts a store without jobs on standby.
+// NewClient returns a client that has not accessed the store yet. If standby is true, Initialize
+// puts a store without jobs on standby.
 func NewClient(store Store, clock *clock.Clock, standby bool) *Client {
 	c := &Client{Store: store, Clock: clock, standby: standby}
 	c.pings.send = c.sendPings

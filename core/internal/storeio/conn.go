@@ -134,7 +134,7 @@ func (c *Conn) GetWithMove(ctx context.Context, q storetype.GetQuery) ([]storety
 }
 
 // Absent returns the record that stands for a key that does not exist. The record can be created only
-// after [Client.StripeCount] has succeeded, except for the metadata record, which is in stripe 0.
+// after [Client.Initialize] has succeeded, except for the metadata record, which is in stripe 0.
 func (c *Conn) Absent(key string) storetype.Record {
 	stripes := int(c.Client.stripes.Load())
 	if stripes == 0 || key == keyspace.MetaKey {

@@ -42,7 +42,7 @@ func TestCachedMoveExpiresDuringASuspension(t *testing.T) {
 		store := memory.New()
 		var suspended time.Duration
 		client := storeio.NewClient(store, clock.New(func() time.Time { return time.Now().Add(suspended) }), false)
-		stripes, err := client.StripeCount(t.Context())
+		stripes, err := client.Initialize(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,13 +17,17 @@ type upgrader interface {
 // Upgraded reports whether the store was above the first level when the client last read its move.
 func (c *Client) Upgraded() bool { return c.upgraded.Load() }
 
-// noteMeta remembers the level in a metadata record, which may be missing, and decodes it.
+// noteMeta remembers the level and the number of stripes in a metadata record, which may be missing,
+// and decodes it.
 func (c *Client) noteMeta(rec *storetype.Record) (meta.Settings, error) {
 	if rec.Version == 0 {
 		return meta.Settings{}, nil
 	}
 	m, err := meta.Decode(rec.State)
 	c.upgraded.Store(m.Level > meta.FirstLevel)
+	if err == nil {
+		c.stripes.Store(int64(m.Stripes))
+	}
 	return m, err
 }
 

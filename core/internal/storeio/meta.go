@@ -1,6 +1,7 @@
 package storeio
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,18 +12,32 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
-// StripeCount returns the store's number of stripes. In a new store, it first creates the metadata
-// record that fixes this number.
+// StripeCount returns the store's number of stripes, or the number that a new store will get.
 func (c *Client) StripeCount(ctx context.Context) (int, error) {
 	if n := c.stripes.Load(); n > 0 {
 		return int(n), nil
 	}
+	settings, err := c.SettingsWithin(ctx, MoveRecheck)
+	if err != nil {
+		return 0, fmt.Errorf("cannot read the store's metadata record: %w", err)
+	}
+	return cmp.Or(settings.Stripes, keyspace.DefaultStripes), nil
+}
+
+// Initialize precedes a client's writes, and returns the number of stripes. In a new store, it creates
+// the metadata record, which fixes that number and the level. A read must not do so, because the store
+// may be meant for older pods.
+func (c *Client) Initialize(ctx context.Context) (stripes int, err error) {
+	if c.initialized.Load() || readonly.Is(ctx) {
+		return c.StripeCount(ctx)
+	}
 	sent := c.Clock.Now()
 	var stored meta.Settings
 	var created bool
-	err := c.Update(ctx, Update{
+	err = c.Update(ctx, Update{
 		Keys:  []string{keyspace.MetaKey},
 		Guard: Unguarded,
 		Change: func(_ int, rec *storetype.Record, _ *meta.Move) (*storetype.Op, error) {
@@ -48,6 +63,7 @@ func (c *Client) StripeCount(ctx context.Context) (int, error) {
 	c.upgraded.Store(upgraded)
 	c.move.Store(&knownSettings{stored, sent})
 	c.stripes.Store(int64(stored.Stripes))
+	c.initialized.Store(true)
 	return stored.Stripes, nil
 }
 

@@ -54,7 +54,7 @@ func (c *Client) sendTickets(ctx context.Context, times []clock.Micros) ([]clock
 // takeTicket returns a value above the one that was stored when the call began, and not above the one
 // that is stored when it returns.
 func (c *Client) takeTicket(ctx context.Context, now clock.Micros) (clock.Micros, error) {
-	if _, err := c.StripeCount(ctx); err != nil {
+	if _, err := c.Initialize(ctx); err != nil {
 		return 0, err
 	}
 	epoch := c.epoch.Load()

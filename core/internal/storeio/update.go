@@ -75,7 +75,7 @@ func (c *Client) Update(ctx context.Context, u Update) error { return c.FailFast
 // The error matches ErrUncertain if the result of a write stays unknown.
 func (c *Conn) Update(ctx context.Context, u Update) error {
 	if !slices.Contains(u.Keys, keyspace.MetaKey) { // the stripe of any other new record depends on the metadata
-		if _, err := c.Client.StripeCount(ctx); err != nil {
+		if _, err := c.Client.Initialize(ctx); err != nil {
 			return err
 		}
 	}

@@ -56,7 +56,7 @@ func refuse(func() (core.Applied, error)) (core.Applied, error) { return core.Ap
 // connect returns a client that has already read the store's metadata.
 func connect(t *testing.T, store core.Store) *storeio.Client {
 	client := storeio.NewClient(store, clock.New(nil), false)
-	if _, err := client.StripeCount(t.Context()); err != nil {
+	if _, err := client.Initialize(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return client
