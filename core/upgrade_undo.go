@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -16,10 +17,13 @@ import (
 
 // UndoUpgrade returns the store to level 1, so that pods of version 0.4.0 can use it. It rewrites
 // the tasks as JSON, which takes about 500 more bytes for each, while pods and clients keep working.
-// If it is interrupted, call it again. It needs [RoleAdmin], and returns [ErrMigrating] during a
-// migration or a restore.
+// If it is interrupted, call it again. It needs [RoleAdmin]. It returns [ErrMigrating] during a
+// migration or a restore, and [ErrFull] if a [SpaceReporter] has too little room for the larger tasks.
 func (s *Scheduler) UndoUpgrade(ctx context.Context) error {
 	if _, err := s.beginLevelChange(ctx); err != nil {
+		return err
+	}
+	if err := s.requireRoomForUndo(ctx); err != nil {
 		return err
 	}
 	var undo string
@@ -57,24 +61,41 @@ func requireNoTransfer(move *meta.Move) error {
 }
 
 func (s *Scheduler) expandAllTasks(ctx context.Context) error {
-	query := ListQuery{Prefix: keyspace.JobPrefix, Limit: MaxBatch, Spec: true}
-	for page, err := range storeio.ListPages(ctx, s.store.List, query) {
-		if err == nil {
-			err = s.expandTasks(ctx, storeio.Update{Known: page})
-		}
+	for page, err := range s.pagesToExpand(ctx) {
 		if err != nil {
+			return err
+		}
+		if err := s.requireRoomForPage(ctx, page); err != nil {
+			return err
+		}
+		if err := s.expandTasks(ctx, storeio.Update{Known: page}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// pagesToExpand returns an iterator over the records that an undo must rewrite. No page is empty.
+func (s *Scheduler) pagesToExpand(ctx context.Context) iter.Seq2[[]Record, error] {
+	return func(yield func([]Record, error) bool) {
+		query := ListQuery{Prefix: keyspace.JobPrefix, Limit: MaxBatch, Spec: true}
+		for page, err := range storeio.ListPages(ctx, s.store.List, query) {
+			page = slices.DeleteFunc(slices.Clone(page), func(rec Record) bool { return !needsExpansion(&rec) })
+			if (len(page) > 0 || err != nil) && !yield(page, err) {
+				return
+			}
+		}
+	}
+}
+
+func needsExpansion(rec *Record) bool { return step.IsCompact(rec) && !meta.IsSealed(rec.State) }
+
 // expandTasks rewrites the compact records among those of an update as JSON.
 func (s *Scheduler) expandTasks(ctx context.Context, u storeio.Update) error {
 	u.WithSpec = true
 	u.Guard = storeio.Unguarded
 	u.Change = func(_ int, rec *Record, _ *meta.Move) (*Op, error) {
-		if !step.IsCompact(rec) || meta.IsSealed(rec.State) {
+		if !needsExpansion(rec) {
 			return storeio.NoWrite()
 		}
 		return &Op{New: step.Expand(*rec)}, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -135,6 +136,67 @@ func TestInterruptedUndo(t *testing.T) {
 		if u, _ := client.Upgrade(ctx); u.Level != 1 || u.Incomplete {
 			t.Errorf("after the second call: %+v", u)
 		}
+		expectCompact(c, 0)
+	})
+}
+
+// A limitedStore reports the size of its jobs as its used space.
+type limitedStore struct {
+	core.Store
+
+	limit func() int64
+	cost  core.SpaceCost
+}
+
+func (s limitedStore) Space(ctx context.Context) (core.Space, error) {
+	recs, err := storeio.ListAll(ctx, s.Store, core.ListQuery{Prefix: "job/", Spec: true})
+	space := core.Space{Limit: s.limit(), Cost: s.cost}
+	for _, rec := range recs {
+		space.Used += int64(len(rec.Spec) + len(rec.State))
+	}
+	return space, err
+}
+
+func TestUndoChecksTheRoom(t *testing.T) {
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		const tasks = core.MaxBatch + 10
+		ctx := t.Context()
+		for i := range tasks {
+			_, err := c.Client().Enqueue(ctx, core.Task{Handler: "work", ID: fmt.Sprint(i)})
+			c.Must(err)
+		}
+		recs, err := storeio.ListAll(ctx, c.Store, core.ListQuery{Prefix: "job/", Spec: true})
+		c.Must(err)
+		var expanded int64
+		for _, rec := range recs {
+			rec = step.Expand(rec)
+			expanded += int64(len(rec.Spec) + len(rec.State))
+		}
+		// undo gives the store each of the limits in turn, and then keeps the last.
+		undo := func(cost core.SpaceCost, limits ...int64) error {
+			calls := 0
+			next := func() int64 {
+				calls++
+				return limits[min(calls, len(limits))-1]
+			}
+			s, err := core.New(limitedStore{c.Store.Connect(), next, cost}, nil)
+			c.Must(err)
+			return s.UndoUpgrade(ctx)
+		}
+		exact, versioned := core.SpaceCost{Entry: 1}, core.SpaceCost{KeepsVersions: true}
+
+		for name, err := range map[string]error{"a byte too few": undo(exact, expanded-1), "no room for the old versions": undo(versioned, expanded)} {
+			if u, _ := c.Client().Upgrade(ctx); !errors.Is(err, core.ErrFull) || u.Level != 2 || u.Incomplete {
+				t.Errorf("with %s: %+v, %v", name, u, err)
+			}
+		}
+		expectCompact(c, tasks)
+
+		if err := undo(exact, expanded, expanded-1); !errors.Is(err, core.ErrFull) {
+			t.Errorf("when other data takes the room after the check: %v", err)
+		}
+		expectCompact(c, 10)
+		c.Must(undo(exact, expanded))
 		expectCompact(c, 0)
 	})
 }

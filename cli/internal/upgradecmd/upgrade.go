@@ -38,11 +38,13 @@ pod has a session, it changes nothing and exits 1.
 		}, {
 			Name:  "undo",
 			Usage: "return the store to level 1, for pods of version 0.4.0 and earlier",
-			Description: `Run this before you start an older pod. If the command is interrupted, run it again.
+			Description: `Run this before you start an older pod. Tasks take more space at level 1, so the command first checks
+that the store has room. It names the jobs that older pods will not run. If it is interrupted, run it
+again.
 
   belfry upgrade undo`,
 			Flags:  append(cmdutil.GlobalFlags(), cmdutil.ActorFlag()),
-			Action: action(env, client.Client.UndoUpgrade),
+			Action: action(env, func(s client.Client, ctx context.Context) error { return undo(ctx, s, env.Stderr) }),
 		}},
 	}
 }
