@@ -65,6 +65,7 @@ func TestValidValues(t *testing.T) {
 		{"1st", "fullnameOverride: " + longest, "advertise=$(POD_NAME)." + longest + ".$(RAFT_NAMESPACE).svc:7000"},
 		{"belfry", "extraEnv: [{name: POD_NAMESPACE, value: a}]", "name: POD_NAMESPACE"},
 		{"belfry", "existingSecret: {raftSecondKey: next}", `{key: "next", path: second-secret}`},
+		{"belfry", "raft: {memoryQuota: 1.5GiB}", "memory_quota=1.5GiB&"},
 		{"belfry", "existingSecret: {raftKey: next, raftSecondKey: ''}", `{key: "next", path: secret}`},
 		{"belfry", "networkPolicy: {raftFrom: [{namespaceSelector: {}}]}", "- namespaceSelector: {}\n      ports: [{port: raft}]"},
 		{"belfry", "image: {repository: 'belfry@sha256:abc'}", `image: "belfry@sha256:abc"`},
@@ -121,6 +122,16 @@ func TestNotesWarnOfScrapesWithTheAdminToken(t *testing.T) {
 	} {
 		files, err := renderFiles("belfry", parseValues(t, "{image: {repository: belfry}, "+values+"}"))
 		if notes := files["belfry/templates/NOTES.txt"]; err != nil || strings.Contains(notes, "admin token") != want {
+			t.Errorf("{%s} renders the notes %q, %v", values, notes, err)
+		}
+	}
+}
+
+// With podManagementPolicy Parallel, Kubernetes does not check the other pods before it stops one.
+func TestNotesAskToCheckTheMembersBeforeARollout(t *testing.T) {
+	for values, want := range map[string]bool{"backend: {type: raft}": true, "backend: {type: redis}": false} {
+		files, err := renderFiles("belfry", parseValues(t, "{image: {repository: belfry}, "+values+"}"))
+		if notes := files["belfry/templates/NOTES.txt"]; err != nil || strings.Contains(notes, "belfry raft members") != want {
 			t.Errorf("{%s} renders the notes %q, %v", values, notes, err)
 		}
 	}

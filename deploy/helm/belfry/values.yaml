@@ -22,6 +22,9 @@ raft:
   # The storage values cannot change after installation.
   storageSize: 5Gi
   storageClassName: "" # empty selects the default class; use block storage, not NFS
+  # The size of the data at which new jobs and tasks are refused, as in 500MB or 2GiB. If it is empty, the quota
+  # follows from the volume's size and from the memory limit in resources, or else the node's memory.
+  memoryQuota: ""
   antiAffinity: required # "preferred" lets members share a node, whose failure can then lose the quorum
   omitFSGroup: false # true leaves the group of the volume to the platform, as OpenShift requires
 

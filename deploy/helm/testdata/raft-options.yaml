@@ -2,7 +2,7 @@
 image: {repository: "registry.example:5000/belfry", tag: v1.2.3, pullPolicy: Always, pullSecrets: [registry]}
 fullnameOverride: cron
 replicas: 5
-raft: {storageSize: 20Gi, storageClassName: ssd, antiAffinity: preferred, omitFSGroup: true}
+raft: {storageSize: 20Gi, storageClassName: ssd, memoryQuota: 200MB, antiAffinity: preferred, omitFSGroup: true}
 existingSecret: {name: credentials, tokenKey: admin, readTokenKey: viewer, raftKey: raft, raftSecondKey: raft-next}
 jobs:
   prune: true

@@ -17,6 +17,9 @@
     {{- if .Values.existingSecret.raftSecondKey }}
     second_secret_file=/run/secrets/belfry/second-secret&\
     {{- end }}
+    {{- with .Values.raft.memoryQuota }}
+    memory_quota={{ . }}&\
+    {{- end }}
     dir=/var/lib/belfry/raft&secret_file=/run/secrets/belfry/secret&leave=false"
 {{- else if .Values.backend.url -}}
 - {name: BELFRY_BACKEND, value: {{ quote .Values.backend.url }}}
