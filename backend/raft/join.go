@@ -1,10 +1,12 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -59,6 +61,9 @@ func (n *node) keepJoined(ctx context.Context) {
 // requestJoin sends a join request to each known member in turn, and to any leader that they
 // redirect to, until one accepts it. A member that was elected before it could report its new address
 // handles the request itself.
+//
+// The error omits a host that is only recorded in the configuration and cannot be reached, because
+// that address may be outdated and is not one that the user can correct.
 func (n *node) requestJoin(ctx context.Context) error {
 	request := joinRequest{ID: string(n.id()), Addr: n.addr, Cluster: n.disk.Identity().Cluster, NonVoter: n.settings.NonVoter}
 	if n.isReadyLeader() {
@@ -68,6 +73,7 @@ func (n *node) requestJoin(ctx context.Context) error {
 		return err
 	}
 	var errs []error
+	named := slices.Clone(n.settings.Hosts) // by the user, or by a member as its leader
 	tried := map[string]bool{n.addr: true}
 	for hosts := n.knownHosts(); len(hosts) > 0; hosts = hosts[1:] {
 		if tried[hosts[0]] {
@@ -77,16 +83,19 @@ func (n *node) requestJoin(ctx context.Context) error {
 		call, cancel := context.WithTimeout(ctx, n.settings.Timeout)
 		err := n.client.PostJSON(call, hosts[0], pathJoin, request, &emptyResponse{})
 		cancel()
-		var respErr *transport.ResponseError
+		response, responded := errors.AsType[*transport.ResponseError](err)
 		switch {
 		case err == nil:
 			return nil
-		case errors.As(err, &respErr) && respErr.Leader != "":
-			hosts = append(hosts, respErr.Leader)
+		case responded && response.Leader != "":
+			hosts = append(hosts, response.Leader)
+			named = append(named, response.Leader)
 		}
-		errs = append(errs, err)
+		if responded || slices.Contains(named, hosts[0]) {
+			errs = append(errs, fmt.Errorf("%s: %w", hosts[0], err))
+		}
 	}
-	return errors.Join(errs...)
+	return cmp.Or(errors.Join(errs...), errors.New("no other member responds"))
 }
 
 // knownHosts returns the addresses of the leader, the configured hosts and the current members. It
@@ -105,8 +114,8 @@ func (n *node) knownHosts() []string {
 }
 
 // handleJoin adds a member as a non-voter, or updates its address. The reconcile loop promotes the
-// member later. If another member is registered at the same address, that member has lost its
-// directory and its identity, so it is removed.
+// member later. If a new member has the address of another, that one has lost its directory and its
+// identity, so it is removed. Existing members can swap their addresses.
 func (n *node) handleJoin(ctx context.Context, q joinRequest) (emptyResponse, error) {
 	if cluster := n.disk.Identity().Cluster; q.Cluster != cluster {
 		return emptyResponse{}, fmt.Errorf("%w: this member belongs to cluster %s, but the joining member at %s belongs to cluster %s", core.ErrRefused, cluster, q.Addr, q.Cluster)
@@ -124,13 +133,14 @@ func (n *node) handleJoin(ctx context.Context, q joinRequest) (emptyResponse, er
 	defer done()
 	n.peers.recordJoin(q.ID, q.NonVoter)
 	wanted := membership.JoinAddr(q.ID, q.Addr)
+	isNew := !n.hasMember(q.ID)
 	var present *hraft.Server
 	for _, s := range n.servers() {
 		_, addr := membership.SplitAddr(s.Address)
 		switch {
 		case string(s.ID) == q.ID:
 			present = &s
-		case addr == q.Addr:
+		case addr == q.Addr && isNew:
 			n.log.Info("removing a member because a new member has its address", slog.String("removed", string(s.ID)), slog.String("by", q.ID))
 			if err := n.removeServer(ctx, s.ID); err != nil {
 				return emptyResponse{}, err
@@ -168,8 +178,8 @@ func (n *node) verifyJoiner(ctx context.Context, q joinRequest) error {
 		if string(s.ID) != q.ID || addr == q.Addr {
 			continue
 		}
-		if old, err := n.pingAddr(ctx, addr); err == nil && old.ID == q.ID && old.Addr != q.Addr {
-			return fmt.Errorf("%w: member %s is running at both %s and %s because its data directory was copied; delete the duplicate directory, and then restart the pod that used it",
+		if n.alsoRunsAt(ctx, q.ID, q.Addr, addr) {
+			return fmt.Errorf("%w: member %s is running at both %s and %s because its data directory was copied; stop the pod that uses the copy, move the copy aside, and start that pod again",
 				core.ErrRefused, q.ID, addr, q.Addr)
 		}
 	}

@@ -44,7 +44,8 @@ type node struct {
 	quota       memoryQuota
 	freshness   freshness
 	quorumWait  quorumWait
-	configLock  chan struct{}         // held during a configuration change or a leadership transfer
+	configLock  chan struct{} // held during a configuration change or a leadership transfer
+	moved       atomic.Pointer[moves]
 	joinErr     atomic.Pointer[error] // error of the latest join request
 	logLimiter  transport.LogLimiter
 	leaving     atomic.Bool
@@ -161,7 +162,7 @@ func withPort(addr string, opened net.Addr) string {
 // voter of a new cluster.
 func (n *node) start(bootstrap bool) error { //nolint:revive // the result of discoverCluster
 	trans := hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
-		Stream: n.stream, MaxPool: transportPool, MaxRPCsInFlight: 1, Timeout: n.settings.Timeout, Logger: hclogger{n.log},
+		Stream: redirectingStream{n.stream, &n.moved}, MaxPool: transportPool, MaxRPCsInFlight: 1, Timeout: n.settings.Timeout, Logger: hclogger{n.log},
 	})
 	wrapped := transport.New(trans, n.logStore(), transport.Member{
 		IsLeaderOf: n.replicatesTo, CurrentTerm: n.currentTerm, CommitIndex: n.commitIndex, AppliedIndex: n.appliedIndex,
@@ -182,6 +183,7 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 	n.watchLeadership()
 	n.tasks.Go(func() { n.disk.RunCompaction(n.ctx, r, n.fsm.TakeSnapshotRequest) })
 	n.tasks.Go(func() { n.keepJoined(n.ctx) })
+	n.tasks.Go(func() { n.trackMoves(n.ctx) })
 	n.tasks.Go(n.watchLeaderExit)
 	return nil
 }
@@ -225,16 +227,21 @@ func (n *node) waitReady(ctx context.Context) error {
 	}
 }
 
+var errAwaitingLeader = errors.New("no leader is known; check that a majority of the voters is running and reachable, " +
+	"including the member that stopped last, and that the hosts list the new addresses of voters that have moved")
+
 // checkCaughtUp asks the leader for its latest entry and waits until this member has applied it.
 // The error explains why the member is not ready.
 func (n *node) checkCaughtUp(ctx context.Context) error {
 	l := n.leadership.Load()
 	joinErr := n.joinErr.Load()
 	switch {
+	case joinErr != nil && !n.inConfiguration() && l.id == "" && n.hasMember(string(n.id())):
+		return fmt.Errorf("%w. This member could not report its new address: %w", errAwaitingLeader, *joinErr)
 	case joinErr != nil && !n.inConfiguration():
 		return fmt.Errorf("this member could not join the cluster: %w", *joinErr)
 	case l.id == "":
-		return errors.New("no leader is known; check that a majority of the voters is running and reachable, including the member that stopped last")
+		return errAwaitingLeader
 	case !n.inConfiguration():
 		return errors.New("the leader has not added this member yet")
 	case l.self && l.ready:
