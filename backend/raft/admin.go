@@ -197,7 +197,7 @@ func (n *node) member(s hraft.Server, l *leadership) Member {
 	switch {
 	case s.ID == n.id():
 		m.Applied = n.raft.AppliedIndex()
-		m.MemoryQuota = n.quota.own
+		m.MemoryQuota = n.ownQuota()
 	case l.self:
 		n.peers.mu.Lock()
 		defer n.peers.mu.Unlock()

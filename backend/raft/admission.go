@@ -49,7 +49,7 @@ func (n *node) proposeWithinQuota(ctx context.Context, k codec.Kind, body []byte
 		return a, nil
 	}
 
-	full := fmt.Errorf("%w: the data has reached the memory quota of %s; %s", core.ErrFull, mebibytes(quota), remedyFull)
+	full := fmt.Errorf("%w: the data has reached the quota of %s; %s", core.ErrFull, mebibytes(quota), remedyFull)
 	for i, expected := range admitted.refused {
 		if r := &a.Results[i]; errors.Is(r.Err, core.ErrConflict) && r.Current.Version == expected {
 			*r = core.Result{Err: full}

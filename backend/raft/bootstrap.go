@@ -77,7 +77,7 @@ func (n *node) explainNoCluster(statuses map[string]Status) string {
 // wrongClusterError returns the error for a data directory that belongs to a different cluster than
 // the hosts do.
 func (n *node) wrongClusterError(own, cluster string) error {
-	return fmt.Errorf("%w: the data directory %s belongs to cluster %s, but the configured hosts (%s) belong to cluster %s; correct the host list, or use an empty directory",
+	return fmt.Errorf("%w: the data directory %s belongs to cluster %s, but the configured hosts (%s) belong to cluster %s; correct the host list, or keep this directory and give the pod another one",
 		core.ErrRefused, n.settings.Dir, own, strings.Join(n.settings.Hosts, ", "), cluster)
 }
 

@@ -105,9 +105,9 @@ func checkMemory(st *Status) []core.Finding {
 		case !m.Voter:
 			found.addAbout(core.TopicSpace, false, memberLabel(m), remedyFull, "the data takes %s, and this non-voter may run out of memory, because its quota of %s is not enforced", used, quota)
 		case st.MemoryUsed < m.MemoryQuota:
-			found.addAbout(core.TopicSpace, false, memberLabel(m), remedyFull, "the data takes %s of the memory quota of %s, at which new jobs and tasks are refused", used, quota)
+			found.addAbout(core.TopicSpace, false, memberLabel(m), remedyFull, "the data takes %s of the quota of %s, at which new jobs and tasks are refused", used, quota)
 		default:
-			found.addAbout(core.TopicSpace, true, memberLabel(m), remedyFull, "the store is full: the data takes %s of the memory quota of %s, so new jobs and tasks are refused", used, quota)
+			found.addAbout(core.TopicSpace, true, memberLabel(m), remedyFull, "the store is full: the data takes %s of the quota of %s, so new jobs and tasks are refused", used, quota)
 		}
 	}
 	return found
@@ -169,7 +169,7 @@ func checkMember(m *Member, own *Status) []core.Finding {
 	switch {
 	case own.DiskSize == 0: // disk size is unknown
 	case diskTooFull(own):
-		found.addAbout(core.TopicSpace, true, memberLabel(m), freeSpace, "the disk has %s free, which is too little for the log and the next snapshot (%s)", mebibytes(own.DiskFree), mebibytes(2*own.LogLimit))
+		found.addAbout(core.TopicSpace, true, memberLabel(m), freeSpace, "the disk has %s free, which is too little for the log and the next snapshot (%s)", mebibytes(own.DiskFree), mebibytes(diskNeeded(own)))
 	case diskLow(own):
 		found.addAbout(core.TopicSpace, false, memberLabel(m), freeSpace, "the disk has %s free of %s", mebibytes(own.DiskFree), mebibytes(own.DiskSize))
 	}

@@ -2,6 +2,8 @@ package raft
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -130,6 +132,9 @@ func TestCheck(t *testing.T) {
 // locks of other tests.
 func TestCheckFullDisk(t *testing.T) {
 	mount := testutil.MountDisk(t, 64)
+	if err := os.WriteFile(filepath.Join(mount, "other data"), make([]byte, 42<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.dir = mount

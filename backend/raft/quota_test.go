@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -38,8 +40,73 @@ func fillQuota(t *testing.T, s *Store, prefix string) {
 func TestDefaultQuota(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(200e6))
 	var q memoryQuota
-	if q.init(0); q.own != 80e6 {
-		t.Errorf("the quota is %d, want 40%% of the memory limit", q.own)
+	if q.init(0); q.cluster.Load() != 40e6 {
+		t.Errorf("the quota is %d, want 20%% of a small memory limit", q.cluster.Load())
+	}
+
+	const mebibyte = 1 << 20
+	for name, tc := range map[string]struct{ configured, budget, room, want int64 }{ // in MiB
+		"a container of 256 MiB":   {0, 205, 5120, 40},
+		"ample disk":               {0, 2128, 100_000, 800},
+		"unknown disk":             {0, 2128, 0, 800},
+		"the chart's defaults":     {0, 50_000, 5120, 640},
+		"a configured quota holds": {2000, 205, 128, 2000},
+	} {
+		q := memoryQuota{configured: tc.configured * mebibyte, budget: tc.budget * mebibyte}
+		if got := q.own(tc.room*mebibyte) / mebibyte; got != tc.want {
+			t.Errorf("%s: the quota is %d MiB, want %d", name, got, tc.want)
+		}
+	}
+}
+
+// A backlog is refused long before it fills a small volume. The member then survives rewriting all of
+// its data several times, which makes it take snapshots and truncate its log. Like
+// TestCheckFullDisk, the test does not run in parallel.
+func TestBacklogFitsASmallVolume(t *testing.T) {
+	const volumeSize = 64 << 20
+	c := newClusterOverTCP(t)
+	c.dir = testutil.MountDisk(t, volumeSize>>20)
+	c.base.Stay = true
+	s := c.grow(1).mem[0]
+	waitfor.Condition(t, "the quota follows from the disk", func() bool { return s.node.quota.cluster.Load() <= volumeSize/diskPerQuota })
+
+	random := rand.NewChaCha8([32]byte{})
+	store := func(old core.Record) core.Result {
+		spec := make([]byte, largeSpec)
+		_, _ = random.Read(spec) // never fails
+		a, err := s.Apply(t.Context(), []core.Op{{Old: old, New: core.Record{Spec: spec}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a.Results[0]
+	}
+	var backlog []core.Record
+	for {
+		key := fmt.Sprint("job/", len(backlog))
+		result := store(core.Record{Key: key})
+		if errors.Is(result.Err, core.ErrFull) {
+			break
+		}
+		backlog = append(backlog, core.Record{Key: key, Version: result.Version})
+	}
+	if stored := len(backlog) * largeSpec; stored < volumeSize/16 {
+		t.Errorf("the store was full after only %d bytes", stored)
+	}
+
+	for range 5 {
+		for i := range backlog {
+			result := store(backlog[i])
+			if result.Err != nil {
+				t.Fatal(result.Err)
+			}
+			backlog[i].Version = result.Version
+		}
+		waitfor.Condition(t, "no snapshot is due", func() bool { return s.node.disk.LogBytes() <= s.node.disk.SnapshotThreshold() })
+	}
+	c.kill(0)
+	c.restart(0)
+	if a, err := c.mem[0].Apply(t.Context(), []core.Op{{Old: backlog[0], Delete: true}}); err != nil || a.Results[0].Err != nil {
+		t.Errorf("a deletion after a restart: %+v, %v", a, err)
 	}
 }
 
@@ -232,7 +299,7 @@ func drainLoudBacklog(t *testing.T, result error, attemptsEach int64) {
 		if err := <-ended; err != nil || attempts.Load() != accepted*attemptsEach {
 			t.Errorf("%d tasks had %d attempts, want %d each; error %v", accepted, attempts.Load(), attemptsEach, err)
 		}
-		if budget := int64(minQuota * 100 / defaultQuotaPercent); peak > budget {
+		if budget := int64(minQuota * 100 / tableMemoryPercent); peak > budget {
 			t.Errorf("the data grew to %d bytes, but the memory budget is %d", peak, budget)
 		}
 		if result == nil {

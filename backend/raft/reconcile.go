@@ -33,7 +33,7 @@ type ping struct {
 // ping returns this member's health and replication progress.
 func (n *node) ping() ping {
 	p := ping{ID: string(n.id()), Addr: n.addr, Wall: n.wallNow().UTC(), Leaving: n.leaving.Load(), Stopping: n.stopping.Load(), NonVoter: n.settings.NonVoter}
-	p.MemoryQuota = n.quota.own
+	p.MemoryQuota = n.ownQuota()
 	p.LastKind = codec.LastKind
 	if n.running() {
 		p.Leads = n.isReadyLeader() // read before the indexes: a leader that steps down afterwards commits nothing more

@@ -41,7 +41,7 @@ type Settings struct {
 
 	// MemoryQuota is the size of the data, in bytes, at which new jobs and tasks are refused with
 	// [core.ErrFull]. The smallest quota of all voters applies. It must be at least 1 MB. If it is 0,
-	// it is 40% of GOMEMLIMIT or 32% of the memory of the container or machine, whichever is less.
+	// it follows from the member's memory and free disk space; see docs/operations/raft.md.
 	MemoryQuota int64
 
 	Logger *slog.Logger // nil means [slog.Default]

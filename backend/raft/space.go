@@ -57,7 +57,12 @@ func spaceOf(members []Status) core.Space {
 
 // diskTooFull reports whether a member lacks room for a snapshot and for the log that grows while
 // the snapshot is written.
-func diskTooFull(own *Status) bool { return own.DiskFree < 2*own.LogLimit }
+func diskTooFull(own *Status) bool { return own.DiskFree < diskNeeded(own) }
+
+func diskNeeded(own *Status) int64 {
+	const boltGrowth = 16 << 20 // bbolt enlarges its file in steps of up to this size
+	return max(2*own.LogLimit, boltGrowth)
+}
 
 // diskLow reports whether a member's disk is close to full.
 func diskLow(own *Status) bool {

@@ -77,5 +77,5 @@ func writeRecovered(w io.Writer, dir string, r *raft.RecoverReport) {
 	for _, m := range r.Dropped {
 		output.Row(w, "dropped", m)
 	}
-	fmt.Fprintln(w, "\nStart this member's pod with --on-rollback adopt. Start the other pods with empty directories.")
+	fmt.Fprintln(w, "\nStart this member's pod with --on-rollback adopt. Move the other members' directories aside, and then start their pods.")
 }

@@ -124,7 +124,7 @@ func (v *verification) table(w io.Writer) {
 	case v.OK:
 		fmt.Fprintf(w, "all %d members have the same data at entry %d\n", len(v.Members), v.Index)
 	case slices.ContainsFunc(v.Members, differs):
-		fmt.Fprintf(w, "members DIFFER at entry %d: restart the differing members with empty directories, and report this as a bug in belfry\n", v.Index)
+		fmt.Fprintf(w, "members DIFFER at entry %d: stop one differing member at a time, move its directory aside and start it again; then report this as a bug in belfry\n", v.Index)
 	default:
 		fmt.Fprintln(w, "not every member could be compared; try again when all members are reachable")
 	}

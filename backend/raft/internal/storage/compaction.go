@@ -32,6 +32,7 @@ func (d *Disk) RunCompaction(ctx context.Context, r *hraft.Raft, requested func(
 	owed := false // a requested snapshot has not been taken yet
 	for {
 		d.space.measure(d.dir)
+		d.logSize.fitInto(d.Room())
 		select {
 		case <-ctx.Done():
 			return

@@ -9,12 +9,10 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/fsync"
@@ -211,30 +209,6 @@ func (f watchedFile) ReadAt(b []byte, off int64) (int, error) {
 	return f.ReaderAt.ReadAt(b, off) //nolint:wrapcheck // the error includes the path
 }
 
-// diskError wraps err in [core.ErrRefused] and adds the file name and a remedy.
-func diskError(file string, err error) error {
-	return fmt.Errorf("%w: %s: %w; %s", core.ErrRefused, file, err, remedy(err))
-}
-
-func remedy(err error) string {
-	const rejoin = "stop this pod, remove the data directory and restart the pod, which then joins as a new member. " +
-		"If no other member is left, recover from a saved snapshot"
-	switch {
-	case errors.Is(err, ErrInUse), errors.Is(err, bolterrors.ErrTimeout):
-		return "stop that process, or give this pod its own directory"
-	case errors.Is(err, core.ErrFormat):
-		return "run the newer version of belfry that wrote the directory"
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return "free up disk space and restart"
-	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
-		return "give this user read and write access to the directory and its contents"
-	case errors.Is(err, errMemberCorrupt), errors.Is(err, errMemberMissing), errors.Is(err, errDBMissing), errors.Is(err, errDBCorrupt),
-		errors.Is(err, errChecksum), errors.Is(err, errNoUsableSnapshot):
-		return rejoin
-	}
-	return "repair the disk and restart. If it cannot be repaired, " + rejoin
-}
-
 // LogBytes returns the number of bytes logged since the last snapshot.
 func (d *Disk) LogBytes() int64 { return d.logSize.sinceSnapshot() }
 
@@ -243,6 +217,9 @@ func (d *Disk) SnapshotThreshold() int64 { return d.logSize.currentThreshold() }
 
 // Capacity returns the size of the file system and its free space in bytes, as last measured. Both are 0 if unknown.
 func (d *Disk) Capacity() (size, free int64) { return d.space.size.Load(), d.space.free.Load() }
+
+// Room returns the bytes that the log and the snapshots could take in total, as last measured. It is 0 if unknown.
+func (d *Disk) Room() int64 { return d.space.room.Load() }
 
 // Close closes the database and unlocks the directory. Raft must be shut down first. Repeated calls
 // return the same result. Close may block forever if the disk hangs. An in-memory disk can be

@@ -2,7 +2,10 @@
 
 package storage
 
-import "syscall"
+import (
+	"os"
+	"syscall"
+)
 
 // statDiskSpace returns the size of the file system that holds dir and the space available to this
 // user. Both are 0 on error.
@@ -13,4 +16,13 @@ func statDiskSpace(dir string) (size, free int64) {
 	}
 	block := int64(fs.Bsize)                                  //nolint:unconvert // the type differs between platforms
 	return int64(fs.Blocks) * block, int64(fs.Bavail) * block //nolint:gosec // disk sizes fit in an int64
+}
+
+// allocatedBytes returns the space that a file takes, which is less than its size if it is sparse.
+func allocatedBytes(info os.FileInfo) int64 {
+	const blockSize = 512 // the unit of Blocks on every file system
+	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+		return stat.Blocks * blockSize
+	}
+	return info.Size()
 }

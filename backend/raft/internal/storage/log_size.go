@@ -19,6 +19,8 @@ const (
 	defaultSnapshotThreshold = 64 << 20 // log growth that triggers a snapshot; raised to the last snapshot's size
 	defaultTrailingBytes     = 32 << 20 // log kept after a snapshot, for followers that lag slightly
 	minTrailingEntries       = 64       // minimum number of entries kept after a snapshot
+
+	ampleRoom = 1 << 30 // with less room on the disk, the limits above shrink in proportion
 )
 
 // A logSizeTracker records the size of each log entry. It is safe for concurrent use.
@@ -36,11 +38,27 @@ type logSizeTracker struct {
 	bytesSinceSnapshot int64    // sum of the sizes after snapshotIndex
 	snapshotIndex      uint64   // index of the last snapshot
 	snapshotSize       int64
+	room               int64  // on the disk; 0 if unknown
 	snapshotHook       func() // called after each snapshot, before the log is truncated
 }
 
 func newLogSizeTracker() *logSizeTracker {
 	return &logSizeTracker{threshold: defaultSnapshotThreshold, trailingBytes: defaultTrailingBytes, checkInterval: time.Second}
+}
+
+// fitInto sets the bytes that the log and the snapshots can take on the disk.
+func (t *logSizeTracker) fitInto(room int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.room = room
+}
+
+// scaled reduces a limit if the disk is small. The caller must hold t.mu.
+func (t *logSizeTracker) scaled(limit int64) int64 {
+	if t.room == 0 || t.room >= ampleRoom {
+		return limit
+	}
+	return limit * t.room / ampleRoom
 }
 
 // recordEntry records the size of an entry. Indexes normally ascend, with a gap after a snapshot
@@ -138,14 +156,14 @@ func (t *logSizeTracker) nextStored(index uint64) uint64 {
 func (t *logSizeTracker) snapshotDue() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.bytesSinceSnapshot > max(t.threshold, t.snapshotSize)
+	return t.bytesSinceSnapshot > max(t.scaled(t.threshold), t.snapshotSize)
 }
 
 // currentThreshold returns the log growth in bytes that triggers the next snapshot.
 func (t *logSizeTracker) currentThreshold() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return max(t.threshold, t.snapshotSize)
+	return max(t.scaled(t.threshold), t.snapshotSize)
 }
 
 // sinceSnapshot returns the number of bytes logged since the last snapshot.
@@ -161,17 +179,17 @@ func (t *logSizeTracker) trailingEntries() uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var sum int64
-	n := 0
+	var n int64
 	for at, size := range slices.Backward(t.sizes) {
 		// Entries after the snapshot are always kept, so they do not count towards the limit.
 		if t.first+uint64(at) <= t.snapshotIndex { //nolint:gosec // a slice index is not negative
-			if sum += int64(size); sum > t.trailingBytes {
+			if sum += int64(size); sum > t.scaled(t.trailingBytes) {
 				break
 			}
 		}
 		n++
 	}
-	return uint64(max(n, minTrailingEntries))
+	return uint64(max(n, t.scaled(minTrailingEntries))) //nolint:gosec // a count
 }
 
 // onSnapshot sets the function to call after each snapshot. A nil function removes the hook.

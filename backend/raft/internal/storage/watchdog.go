@@ -148,7 +148,7 @@ func (w *watchdog) check(slot int, op operation, err error) error {
 	}
 	what, file := op.describe()
 	select {
-	case w.failed <- fmt.Errorf("disk: an operation (%s) failed on %q in the directory %s: %w", what, file, w.dir, err):
+	case w.failed <- fmt.Errorf("disk: an operation (%s) failed on %q in the directory %s: %w; %s", what, file, w.dir, err, remedy(err)):
 	default: // an earlier error is already being reported
 	}
 	return err

@@ -152,14 +152,14 @@ func TestDiskFull(t *testing.T) {
 			t.Fatal("the disk never was full")
 		}
 	}
-	if err := awaitFatal(t, fatals); !errors.Is(err, syscall.ENOSPC) && !strings.Contains(err.Error(), "no space left") {
+	if err := awaitFatal(t, fatals); !isDiskFull(err) || !strings.Contains(err.Error(), "enlarge the volume") {
 		t.Errorf("unexpected watchdog error: %v", err)
 	}
 	mustClose(t, d)
 	if len(fatals) > 0 {
 		t.Errorf("the watchdog fired again: %v", <-fatals)
 	}
-	assertRefused(t, filepath.Join(mount, "other"), "no space left", "free up disk space")
+	assertRefused(t, filepath.Join(mount, "other"), "no space left", "delete nothing", "enlarge the volume")
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
