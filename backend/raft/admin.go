@@ -197,13 +197,13 @@ func (n *node) member(s hraft.Server, l *leadership) Member {
 	switch {
 	case s.ID == n.id():
 		m.Applied = n.raft.AppliedIndex()
-		m.MemoryQuota = n.ownQuota()
+		m.MemoryQuota = n.ownLimits().effective(n.quota.quorumRoom.Load())
 	case l.self:
 		n.peers.mu.Lock()
 		defer n.peers.mu.Unlock()
 		p := n.peers.get(m.ID)
 		m.Applied = p.ping.Applied
-		m.MemoryQuota = p.ping.MemoryQuota
+		m.MemoryQuota = p.ping.limits().effective(n.quota.quorumRoom.Load())
 		m.Skew = p.skew
 		m.Silent = p.silentFor(time.Now())
 		m.Stalled = p.replication.stalled

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,7 +94,10 @@ func (n *node) requestJoin(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("%s: %w", hosts[0], err))
 		}
 	}
-	return cmp.Or(errors.Join(errs...), errors.New("no other member responds"))
+	if len(errs) == 0 {
+		return errors.New("no other member responds")
+	}
+	return errors.Join(errs...)
 }
 
 // knownHosts returns the addresses of the leader, the configured hosts and the current members. It

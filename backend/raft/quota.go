@@ -1,21 +1,19 @@
 package raft
 
 import (
+	"cmp"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/internal/base/membudget"
 )
 
 const (
 	minQuota = 1e6 // bytes
-
-	// These values give the default quota. See "Memory quota" in DESIGN.md.
-	workingMemory      = 128 << 20 // bytes of the memory budget that the table must leave, but at most half
-	tableMemoryPercent = 40        // of the rest of the budget
-	diskPerQuota       = 8         // bytes on disk for each byte of the quota
 
 	lowQuotaPercent = 80 // part of the quota from which the store warns
 	reservePercent  = 25 // room above the quota for the data of work that was already accepted
@@ -32,8 +30,9 @@ type memoryQuota struct {
 	configured int64 // 0 for the default
 	budget     int64 // memory that the process may use
 
-	cluster atomic.Int64 // the smallest quota of all voters
-	warned  time.Time    // used only by the leader loop
+	cluster    atomic.Int64 // the smallest quota of all voters
+	quorumRoom atomic.Int64 // see roomOfQuorum
+	warned     time.Time    // used only by the leader loop
 
 	admitting sync.Mutex   // held from reading pending until adding to it
 	pending   atomic.Int64 // bytes that were admitted, but not applied yet
@@ -42,32 +41,46 @@ type memoryQuota struct {
 // init sets this member's quota. If configured is 0, the quota follows from the memory limit and the disk.
 func (q *memoryQuota) init(configured int64) {
 	q.configured, q.budget = configured, membudget.Bytes()
-	q.cluster.Store(q.own(0))
+	q.cluster.Store(cmp.Or(configured, defaultLimits(q.budget, 0, 0).quota))
 }
 
-// own returns this member's quota, given the room on its disk, which is 0 if it is unknown.
-func (q *memoryQuota) own(room int64) int64 {
-	if q.configured != 0 {
-		return q.configured
+func (n *node) ownLimits() memberLimits {
+	if n.quota.configured != 0 {
+		return memberLimits{quota: n.quota.configured}
 	}
-	quota := (q.budget - min(workingMemory, q.budget/2)) / 100 * tableMemoryPercent
-	if room > 0 {
-		quota = min(quota, room/diskPerQuota)
-	}
-	return max(minQuota, quota)
+	size, _ := n.disk.Capacity()
+	return defaultLimits(n.quota.budget, size, n.disk.Room())
 }
 
-func (n *node) ownQuota() int64 { return n.quota.own(n.disk.Room()) }
+// limitsOf returns the limits of another member as of its latest ping, and whether that ping succeeded.
+func (n *node) limitsOf(id hraft.ServerID) (limits memberLimits, reachable bool) {
+	n.peers.mu.Lock()
+	defer n.peers.mu.Unlock()
+	p := n.peers.get(string(id))
+	return p.ping.limits(), p.reachable
+}
 
 // refreshQuota recomputes the cluster's quota from the pings, and warns if the data is close to it.
 // Non-voters do not count, because the cluster survives their failure.
 func (n *node) refreshQuota() {
-	quota := n.ownQuota()
+	own := n.ownLimits()
+	voters, reachable := []memberLimits{own}, []memberLimits{own}
 	for _, s := range n.servers() {
-		if m := n.member(s, n.leadership.Load()); m.Voter && m.MemoryQuota > 0 {
-			quota = min(quota, m.MemoryQuota)
+		if s.Suffrage != hraft.Voter || s.ID == n.id() {
+			continue
+		}
+		limits, responds := n.limitsOf(s.ID)
+		voters = append(voters, limits)
+		if responds {
+			reachable = append(reachable, limits)
 		}
 	}
+	room := roomOfQuorum(reachable, len(voters))
+	quota := own.effective(room)
+	for _, limits := range voters {
+		quota = min(quota, cmp.Or(limits.effective(room), quota))
+	}
+	n.quota.quorumRoom.Store(room)
 	n.quota.cluster.Store(quota)
 
 	// Pods also warn, but a burst can fill the store between two of their checks.

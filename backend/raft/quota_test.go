@@ -45,16 +45,34 @@ func TestDefaultQuota(t *testing.T) {
 	}
 
 	const mebibyte = 1 << 20
-	for name, tc := range map[string]struct{ configured, budget, room, want int64 }{ // in MiB
-		"a container of 256 MiB":   {0, 205, 5120, 40},
-		"ample disk":               {0, 2128, 100_000, 800},
-		"unknown disk":             {0, 2128, 0, 800},
-		"the chart's defaults":     {0, 50_000, 5120, 640},
-		"a configured quota holds": {2000, 205, 128, 2000},
+	for name, tc := range map[string]struct{ memory, disk, room, want int64 }{ // in MiB
+		"a container of 256 MiB":  {205, 5120, 5120, 40},
+		"ample disk":              {2128, 100_000, 100_000, 800},
+		"unknown disk":            {2128, 0, 0, 800},
+		"the chart's defaults":    {50_000, 5120, 5120, 640},
+		"a disk with other files": {50_000, 100_000, 800, 100},
 	} {
-		q := memoryQuota{configured: tc.configured * mebibyte, budget: tc.budget * mebibyte}
-		if got := q.own(tc.room*mebibyte) / mebibyte; got != tc.want {
+		sole := defaultLimits(tc.memory*mebibyte, tc.disk*mebibyte, tc.room*mebibyte)
+		if got := sole.effective(roomOfQuorum([]memberLimits{sole}, 1)) / mebibyte; got != tc.want {
 			t.Errorf("%s: the quota is %d MiB, want %d", name, got, tc.want)
+		}
+	}
+}
+
+func TestRoomLimitsTheQuotaOnlyIfAQuorumLacksIt(t *testing.T) {
+	ample, tight, configured := memberLimits{quota: 100, room: 90}, memberLimits{quota: 100, room: 5}, memberLimits{quota: 200}
+	for name, tc := range map[string]struct {
+		reachable []memberLimits // of three voters
+		want      int64          // the quota of the tight member
+	}{
+		"one tight disk":                  {[]memberLimits{tight, ample, ample}, 90},
+		"two tight disks":                 {[]memberLimits{tight, ample, tight}, 5},
+		"one tight disk and a dead voter": {[]memberLimits{ample, tight}, 5},
+		"the tight member has died":       {[]memberLimits{ample, ample}, 90},
+		"configured or older members":     {[]memberLimits{configured, tight, {}}, 100},
+	} {
+		if got := tight.effective(roomOfQuorum(tc.reachable, 3)); got != tc.want {
+			t.Errorf("%s: the quota is %d, want %d", name, got, tc.want)
 		}
 	}
 }

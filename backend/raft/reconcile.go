@@ -27,13 +27,17 @@ type ping struct {
 	Leads    bool      `json:"leads"`
 
 	MemoryQuota int64      `json:"memoryQuota,omitempty"` // 0 up to version 0.4.0
+	RoomQuota   int64      `json:"roomQuota,omitempty"`   // 0 up to version 0.5.0
 	LastKind    codec.Kind `json:"lastKind,omitempty"`    // the newest kind of log entry that the member can apply; 0 up to version 0.4.0
 }
+
+func (p *ping) limits() memberLimits { return memberLimits{quota: p.MemoryQuota, room: p.RoomQuota} }
 
 // ping returns this member's health and replication progress.
 func (n *node) ping() ping {
 	p := ping{ID: string(n.id()), Addr: n.addr, Wall: n.wallNow().UTC(), Leaving: n.leaving.Load(), Stopping: n.stopping.Load(), NonVoter: n.settings.NonVoter}
-	p.MemoryQuota = n.ownQuota()
+	limits := n.ownLimits()
+	p.MemoryQuota, p.RoomQuota = limits.quota, limits.room
 	p.LastKind = codec.LastKind
 	if n.running() {
 		p.Leads = n.isReadyLeader() // read before the indexes: a leader that steps down afterwards commits nothing more

@@ -22,9 +22,9 @@ func (s *diskSpace) measure(dir string) {
 	if size == 0 {
 		return
 	}
-	s.size.Store(size)
-	s.free.Store(free)
 	s.room.Store(free + usage(filepath.Join(dir, dbName)) + usage(filepath.Join(dir, snapshotsName)))
+	s.free.Store(free)
+	s.size.Store(size) // last, because it shows that the others are known
 }
 
 // usage returns the bytes that a file or a directory tree takes on disk.
