@@ -2,7 +2,6 @@ package web
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -70,10 +69,6 @@ func (q *request) setOverride(o *core.Override) (any, error) {
 }
 
 func (q *request) clearGroupOverride() (any, error) {
-	misplaced := q.ContentLength > int64(len("{}")) || slices.ContainsFunc([]string{"limit", "rate", "hold"}, q.query.Has)
-	if misplaced { // ignoring the selection would clear every setting
-		return nil, &core.FieldError{Field: "setting", Problem: "only this query parameter selects what to clear", Remedy: "use a form such as ?setting=hold"}
-	}
 	filter := core.OverrideFilter{Group: q.name()}
 	for _, setting := range q.query["setting"] {
 		switch setting {

@@ -24,6 +24,15 @@ func TestMisplacedParametersChangeNothing(t *testing.T) {
 			{"DELETE", "/maintenance/hold", `{"queue": "billing"}`, "move it to the query string"},
 			{"DELETE", "/jobs/a?dry_run=true", "", "has no dry run"},
 			{"DELETE", "/jobs/a", `{"dry_run": true}`, "has no dry run"},
+			{"POST", "/jobs/a/runs?customer=C-7", "", "send a job's parameters in the JSON body"},
+			{"POST", "/jobs/a/runs?customer=C-7;C-8", "", "the query string is invalid"},
+			{"PUT", "/jobs/a/pause?for=1h", "", "fields of the JSON body: reason, until"},
+			{"POST", "/task-changes?customer=C-7", `{}`, "has no such parameter"},
+			{"DELETE", "/jobs/a/backfills?from=1999-01-01T00:00:00Z", "", "remove it to make the whole change"},
+			{"PUT", "/maintenance/hold?queues=billing", `{"reason": "other"}`, "has no such parameter"},
+			{"DELETE", "/maintenance/hold?queues=billing", "", "query parameters: queue"},
+			{"DELETE", "/maintenance/hold", `{"queues": "billing"}`, "query parameters: queue"},
+			{"DELETE", "/maintenance/hold", "queue=billing", "takes no body"},
 		} {
 			if w := b.send(c.method, "/api/v1"+c.path, c.body); w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), c.remedy) {
 				t.Errorf("%s %s: %d %s", c.method, c.path, w.Code, w.Body)
