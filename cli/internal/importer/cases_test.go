@@ -105,6 +105,16 @@ func TestCronJobImport(t *testing.T) {
 	})
 }
 
+func TestAdviceKeepsSecretsOutOfThePayload(t *testing.T) {
+	const fromPod, secret = `read "$KEY" from the pod's environment`, "{name: KEY, valueFrom: {secretKeyRef: {name: app, key: key}}}"
+	checkImports(t, []importCase{
+		{name: "argument.cronjob", text: cronJobWith("@daily", "args: [$(KEY)], env: ["+secret+"]"), has: fromPod, lacks: "its value"},
+		{name: "variable.cronjob", text: cronJobWith("@daily", "env: ["+secret+", {name: URL, value: a/$(KEY)}]"), has: fromPod, lacks: "its value"},
+		{name: "env-from.cronjob", text: cronJobWith("@daily", "args: [$(KEY)], envFrom: [{secretRef: {name: app}}]"), has: fromPod, lacks: "its value"},
+		{name: "file.units", text: serviceWith("ExecStart=true\nEnvironment=KEY=a\nEnvironmentFile=/etc/key"), has: "remove it from env", lacks: "file's value"},
+	})
+}
+
 func TestCronJobRefusesHugeLists(t *testing.T) {
 	for _, size := range []int{2 << 20, 20 << 20} {
 		if _, err := CronJob(strings.NewReader(strings.Repeat("- a\n", size/4)), Options{}); err == nil {

@@ -108,6 +108,12 @@ var (
 	serviceVariable = regexp.MustCompile(`^[A-Z0-9_]+_(?:SERVICE_HOST|PORT)\w*$`)
 )
 
+// readFromPod returns the remedy for a reference to a variable that the cluster supplied. Its value may
+// be a secret, so it must stay out of the payload.
+func readFromPod(name string) string {
+	return `let a shell script read "$` + name + `" from the pod's environment, because every viewer of the job can read a value in the payload`
+}
+
 // maxInserted bounds expansion, because variables that refer to each other can grow exponentially.
 const maxInserted = 1 << 20
 
@@ -126,9 +132,9 @@ func (env *containerEnv) expand(e *Entry, place, text string) string {
 			env.inserted += len(value)
 			return value
 		case slices.Contains(env.external, name) || serviceVariable.MatchString(name):
-			e.remark("%s contains %s, which Kubernetes expands but belfry does not; replace it with its value", place, ref)
+			e.remark("%s contains %s, which Kubernetes expands but belfry does not; %s", place, ref, readFromPod(name))
 		case env.envFrom && envName.MatchString(name):
-			e.remark("%s contains %s; if envFrom defined that variable, replace the reference with its value", place, ref)
+			e.remark("%s contains %s; if envFrom defined that variable, %s", place, ref, readFromPod(name))
 		}
 		return ref
 	})

@@ -55,7 +55,7 @@ func (u *unit) environment(e *Entry) map[string]string {
 	if files := u.all("Service.EnvironmentFile"); len(files) > 0 {
 		e.remark("the service read variables from %s; set them in the environment of the belfry pods", strings.Join(files, ", "))
 		if len(env) > 0 {
-			e.remark("EnvironmentFile overrode Environment; if both set a variable, write the file's value in the payload")
+			e.remark("EnvironmentFile overrode Environment; if both set a variable, remove it from env in the payload, so that the pod's value applies")
 		}
 	}
 	return env

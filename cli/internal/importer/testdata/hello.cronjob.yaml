@@ -27,7 +27,7 @@ jobs:
   # - only the first container is imported; these containers are left out: wait-for-db
   # - Kubernetes supplied these variables, so set them in the environment of the belfry pods: PGPASSWORD, all of envFrom
   # - volumes were mounted at /backup
-  # - the command contains $(DATABASE); if envFrom defined that variable, replace the reference with its value
+  # - the command contains $(DATABASE); if envFrom defined that variable, let a shell script read "$DATABASE" from the pod's environment, because every viewer of the job can read a value in the payload
   - id: db-backup
     handler: exec
     payload:
