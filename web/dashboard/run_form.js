@@ -34,7 +34,9 @@ function markInvalid(inputs, errors = []) {
 	let first;
 	for (const box of inputs) {
 		const element = box.querySelector('[name]'), error = errors.find(e => e.field === element.name);
-		box.querySelector('.problem').textContent = error ? sentence(error.problem, error.remedy) : '';
+		const text = error ? sentence(error.problem, error.remedy) : '', help = box.querySelector('p.soft');
+		box.querySelector('.problem').textContent = text;
+		if (help) help.hidden = text.includes(help.textContent.trim()); // the error may repeat the help
 		element.ariaInvalid = error ? 'true' : null;
 		first ||= error && element;
 	}

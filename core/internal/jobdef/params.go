@@ -85,7 +85,7 @@ func (p *Param) Allowed() string {
 // normalized, so that it reaches the handler exactly as the user wrote it.
 func (p *Param) check(field, value string) error {
 	var problem string
-	remedy := "use " + p.Allowed()
+	remedy := p.advice()
 	switch {
 	case value == "" && p.Required:
 		problem = "a value is required"
@@ -93,6 +93,8 @@ func (p *Param) check(field, value string) error {
 		return nil
 	case len(value) > maxValue:
 		problem, remedy = fmt.Sprintf("the value has %d bytes", len(value)), fmt.Sprintf("use at most %d", maxValue)
+	case p.failsForPadding(value):
+		problem, remedy = fmt.Sprintf("%q starts or ends with a space or an invisible character", value), "remove that character, which may have been pasted with the value"
 	case !isOneLine(value):
 		problem = "the value has a line break, a control character or invalid UTF-8"
 	case p.Type == ParamInteger && overflows(value):
@@ -106,6 +108,22 @@ func (p *Param) check(field, value string) error {
 		return nil
 	}
 	return &storetype.FieldError{Field: field, Problem: problem, Remedy: remedy}
+}
+
+// advice returns the remedy for an invalid value. Few users can read a pattern, so the help precedes it.
+func (p *Param) advice() string {
+	help := strings.TrimSuffix(strings.Join(strings.Fields(p.Help), " "), ".")
+	if help == "" || p.Pattern == "" {
+		return "use " + p.Allowed()
+	}
+	return help + ". Use " + p.Allowed()
+}
+
+// failsForPadding reports whether value is invalid only because of blank characters at its ends.
+func (p *Param) failsForPadding(value string) bool {
+	trimmed := strings.TrimFunc(value, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
+	fits := func(text string) bool { return isOneLine(text) && p.hasType(text) && p.matches(text) }
+	return trimmed != value && trimmed != "" && fits(trimmed) && !fits(value)
 }
 
 // isOneLine also rejects U+FFFD, which JSON decoders substitute for invalid input.

@@ -55,6 +55,31 @@ func TestParamValues(t *testing.T) {
 	}
 }
 
+func TestErrorExplainsAValue(t *testing.T) {
+	t.Parallel()
+	const padded = "starts or ends with a space"
+	customer := Param{Help: "The number in\nthe ticket.", Pattern: "C-[0-9]+"}
+	for _, c := range []struct {
+		param       Param
+		value, want string
+	}{
+		{customer, "7", `"7" is not allowed; The number in the ticket. Use one line of text that matches "C-[0-9]+"`},
+		{Param{Pattern: "C-[0-9]+"}, "7", `"7" is not allowed; use one line of text that matches "C-[0-9]+"`},
+		{customer, "C-7 ", `"C-7 " ` + padded},
+		{customer, "\u00a0C-7", padded},
+		{customer, "C-7\u200b", padded},
+		{customer, "C-7\r\n", padded},
+		{customer, "7 ", "The number in the ticket"},
+		{Param{Type: ParamInteger}, " 7", padded},
+		{Param{Type: ParamChoice, Choices: []string{"eu"}}, "eu\t", padded},
+		{Param{}, " a ", ""},
+	} {
+		c.param.Name = "x"
+		_, err := (&Job{Params: []Param{c.param}}).Bind(ValuesOf(map[string]string{"x": c.value}))
+		wantError(t, c.value, err, c.want)
+	}
+}
+
 func TestSizeOfAllValues(t *testing.T) {
 	t.Parallel()
 	job := Job{Params: numberedParams(4, strings.Repeat("a", 1014))}
