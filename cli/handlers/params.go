@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/paramclass"
 )
 
 // A payload refers to a parameter as ${params.NAME}. A reference must be a whole argument, a whole
@@ -108,23 +109,32 @@ func (p *ExecPayload) bind(run *core.Run) error {
 	b := newBinder(run, `write ${params.NAME} as one whole argument, or read "$`+paramVariable+`NAME" in the program or script`)
 	b.forbidOutside(p, "argv")
 
+	check := commandCheck{params: map[string]paramclass.Class{}}
+	for i := range b.declared {
+		check.params[variableOf(b.declared[i].Name)] = paramclass.Of(&b.declared[i])
+	}
 	var command []word
 	if p.Shell {
-		command = []word{{text: "sh"}, {text: "-c"}}
+		command = []word{fixedWord("sh"), fixedWord("-c")}
 	}
 	for i, arg := range p.Argv {
 		field := "argv." + strconv.Itoa(i)
 		b.checkVariables(field, arg)
 		param := b.referredTo(field, arg)
-		command = append(command, word{text: arg, fromUser: param != nil})
-		if param != nil {
-			p.Argv[i] = b.values[param.Name]
+		if param == nil {
+			command = append(command, fixedWord(arg))
+			continue
 		}
+		command = append(command, word{taint: copyOf(check.params[variableOf(param.Name)]), text: arg, source: valueMark, variable: arg})
+		p.Argv[i] = b.values[param.Name]
 	}
 	if b.err != nil {
 		return b.err
 	}
-	return checkCommand(command)
+	if m := check.check(command); m != nil {
+		return payloadError("argv", m.problem, m.remedy)
+	}
+	return nil
 }
 
 // paramVariables returns the run's values as environment variables.

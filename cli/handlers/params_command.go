@@ -1,185 +1,186 @@
 package handlers
 
 import (
-	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/paramclass"
 )
 
 // An argument is data to the operating system, but some programs run their arguments or connect to
 // them. This file rejects the well-known cases. It cannot know what other programs do.
 
-// A word is the program or one argument of a command.
-type word struct {
-	text     string       // without the expansions whose result is unknown
-	unknown  bool         // the word consists of such expansions, so it could be any program or option
-	fromUser bool         // the word contains a parameter's value
-	script   *scriptCheck // the check of the script that contains the word, or nil
-}
+// A mistake is a use of a parameter that could let its value decide what runs.
+type mistake struct{ problem, remedy string }
 
-func anyFromUser(words []word) bool {
-	return slices.ContainsFunc(words, func(w word) bool { return w.fromUser })
-}
-
-// These patterns classify the results of word.program.
-var (
-	// A shell runs a file, or the script that follows -c.
-	shells = regexp.MustCompile(`^(sh|ash|bash|dash|ksh|mksh|zsh)$`)
-
-	// An interpreter runs its first argument as a file, and passes it the others.
-	interpreters = regexp.MustCompile(`^(python|pypy|perl|ruby|node|nodejs|php|lua|tclsh|rscript|java|csh|tcsh|fish|source|\.)$`)
-
-	// A launcher runs the command that follows its options. Some first take an operand, such as a duration.
-	launchers = regexp.MustCompile(`^(env|sudo|doas|runuser|setpriv|exec|command|builtin|nohup|nice|ionice|setsid|stdbuf|time|` +
-		`busybox|tini|dumb-init|nsenter|unshare|strace|systemd-run)$`)
-	launchersWithOperand = regexp.MustCompile(`^(timeout|flock|chroot|taskset|chrt|gosu|su-exec|uv|poetry|pipenv|bundle|npm)$`)
-
-	// An evaluator can take code, a program or a host in many positions, and some also from standard input.
-	evaluators      = regexp.MustCompile(`^(trap|watch|find|make|npx|uvx|[gmn]?awk|sed|scp|rsync|curl|wget|nc|ncat|socat|.*\.bat|.*\.cmd)$`)
-	inputEvaluators = regexp.MustCompile(`^(su|xargs|parallel|deno|bun|psql|mysql|mariadb|sqlite|mongosh|redis-cli|` +
-		`docker|podman|kubectl|ssh|sftp|cmd|powershell|pwsh)$`)
+const (
+	useScriptFile = `run your own script file, which reads "$` + paramVariable + `NAME"`
+	restrictIt    = "restrict the parameter with a pattern such as " + paramclass.ExamplePattern
 )
 
+func mayRun(program string, value word, remedy string) *mistake {
+	return &mistake{program + " could take the parameter in " + value.variable + " for code, a program or a host", remedy}
+}
+
+// A commandCheck checks a command of a job with parameters.
+type commandCheck struct {
+	params map[string]paramclass.Class // by variable
+
+	// doubtful is set if the first word of the command may be only an argument of another program.
+	// A value without shell syntax is then no reason to reject the job.
+	doubtful bool
+
+	launchers int // the number of enclosing launchers
+}
+
 var (
-	versionSuffix = regexp.MustCompile(`([0-9][0-9.]*)?(\.exe)?$`)
-	plainOption   = regexp.MustCompile(`^(-[uwOm]|-jar|-Xm[sx][0-9]+[kmgKMG]?|--max-old-space-size=[0-9]+)$`) // of an interpreter
-	scriptOption  = regexp.MustCompile(`^-[a-zA-Z]*c[a-zA-Z]*$`)
-	inputOption   = regexp.MustCompile(`^(-[a-zA-Z]*s[a-zA-Z]*|--rcfile|--init-file)$`)  // the next word is not the shell's script
-	shellOption   = regexp.MustCompile(`^(-[a-zA-Z]*[siSc]|--shell|--login|--command)$`) // a launcher involves a shell
+	plainOption  = regexp.MustCompile(`^(-[uwOm]|-jar|-Xm[sx][0-9]+[kmgKMG]?|--max-old-space-size=[0-9]+)$`) // of an interpreter
+	scriptOption = regexp.MustCompile(`^-[a-zA-Z]*c[a-zA-Z]*$`)
+	inputOption  = regexp.MustCompile(`^(-[a-zA-Z]*s[a-zA-Z]*|--rcfile|--init-file)$`) // the next word is not the shell's script
 )
 
-// program returns the lowercase name of a program, without its directory and version.
-func (w word) program() string {
-	return versionSuffix.ReplaceAllString(strings.ToLower(path.Base(strings.ReplaceAll(w.text, `\`, "/"))), "")
-}
-
-func (w word) is(classes ...*regexp.Regexp) bool {
-	name := w.program()
-	return w.text != "" && slices.ContainsFunc(classes, func(class *regexp.Regexp) bool { return class.MatchString(name) })
-}
-
-func (w word) isKnownProgram() bool {
-	return w.is(shells, interpreters, launchers, launchersWithOperand, evaluators, inputEvaluators)
-}
-
-func (w word) isOption() bool {
-	return strings.HasPrefix(w.text, "-") || strings.HasPrefix(w.text, "+")
-}
-
-const useScriptFile = `run your own script file, which reads "$` + paramVariable + `NAME"`
-
-// checkCommand returns an error if a parameter could decide what the command runs.
-func checkCommand(command []word) error {
+// check returns a mistake if a parameter could decide what the command runs.
+func (c commandCheck) check(command []word) *mistake {
 	if len(command) == 0 {
 		return nil
 	}
 	program, args := command[0], command[1:]
+	value := widest(args)
 	switch {
-	case program.fromUser:
-		return payloadError("argv", "a parameter would choose the program", "name the program in the job, and pass the value as an argument")
+	case program.hasValue():
+		return &mistake{"a parameter would choose the program through " + program.variable, "name the program in the job, and pass the value as an argument"}
+	case program.text == "eval" && value.hasValue():
+		return mayRun("eval", value, useScriptFile)
 	case program.text == "eval":
-		return mayRunValue(program, useScriptFile)
+		return &mistake{"eval could run a parameter", useScriptFile}
 	case program.is(shells):
-		return checkShell(program, args)
-	case program.unknown && len(args) > 1 && scriptOption.MatchString(args[0].text) && args[1].fromUser: // such as "$SHELL"
-		return mayRunValue(word{text: "a program with the option " + args[0].text}, "name the program literally, not with a variable")
-	case program.is(interpreters) && anyFromUser(args) && !startsWithFile(args):
-		return mayRunValue(program, "start its arguments with the script file, -m MODULE or -jar FILE, or "+useScriptFile)
+		return c.checkShell(program, args)
+	case program.unknown && len(args) > 1 && scriptOption.MatchString(args[0].text) && args[1].hasValue(): // such as "$SHELL"
+		return mayRun("a program with the option "+args[0].text, args[1], "name the program literally, not with a variable")
+	case program.is(interpreters) && value.hasValue() && !c.hasFile(program, args):
+		return mayRun(program.text, value, "start its arguments with the script file, -m MODULE or -jar FILE, or "+useScriptFile)
 	case program.is(launchers, launchersWithOperand):
-		if inner := launched(program, args); inner != nil {
-			return checkCommand(inner)
+		return c.checkLauncher(program, args)
+	case program.is(remoteShells) && value.may > paramclass.Fixed:
+		return c.checkRemoteShell(program, args)
+	case program.is(remoteShells, evaluators, inputEvaluators):
+		if !c.mayEvaluate(value.may) {
+			return mayRun(program.text, value, useScriptFile)
 		}
-		return checkNoValues(program, args, `name the program before the value, with "--" after the last option, or `+useScriptFile)
-	case program.is(evaluators, inputEvaluators):
-		return checkNoValues(program, args, useScriptFile)
+		return c.checkEnvironmentUse(args)
 	}
 	return checkNoVariables(args)
 }
 
-func mayRunValue(program word, remedy string) error {
-	return payloadError("argv", program.text+" could take a parameter for code, a program or a host", remedy)
+// mayEvaluate reports whether an evaluator may receive values of a class.
+func (c commandCheck) mayEvaluate(class paramclass.Class) bool {
+	return class <= paramclass.Fixed || c.doubtful && class < paramclass.Text
 }
 
-// launched returns the command that a launcher runs, or nil if its start is not certain.
-func launched(launcher word, args []word) []word {
-	needsOperand := launcher.is(launchersWithOperand)
-	for i, arg := range args {
-		mayBelongToOption := i > 0 && args[i-1].isOption() && args[i-1].text != "--" && !strings.Contains(args[i-1].text, "=")
-		switch {
-		case arg.fromUser || shellOption.MatchString(arg.text):
-			return nil
-		case arg.isOption() || strings.Contains(arg.text, "="):
-		case mayBelongToOption && arg.isKnownProgram():
-			return nil
-		case mayBelongToOption:
-		case needsOperand:
-			needsOperand = false
-		default:
-			return args[i:]
-		}
-	}
-	return nil
-}
-
-// checkNoValues accepts a command that gets the values only through its environment.
-func checkNoValues(program word, args []word, remedy string) error {
-	if anyFromUser(args) {
-		return mayRunValue(program, remedy)
-	}
+// checkEnvironmentUse checks the arguments of a program that may pass its environment to a shell.
+func (c commandCheck) checkEnvironmentUse(args []word) *mistake {
 	if i := slices.IndexFunc(args, func(w word) bool { return w.is(shells) }); i >= 0 {
-		return checkCommand(args[i:])
+		return c.check(args[i:])
 	}
 	return checkNoVariables(args)
 }
 
 // checkNoVariables rejects a variable that would either stay unexpanded or reach an unchecked shell.
-func checkNoVariables(args []word) error {
-	if slices.ContainsFunc(args, func(w word) bool { return expandedVariable.MatchString(w.text) }) {
-		return payloadError("argv", "an argument has a parameter's variable, which belfry does not expand",
-			"write ${params.NAME} as one whole argument, or put the variable in double quotes in a shell script")
+func checkNoVariables(args []word) *mistake {
+	for _, arg := range args {
+		if at := expandedVariable.FindStringIndex(arg.text); at != nil {
+			return &mistake{
+				"an argument has the parameter's variable " + anyVariable.FindString(arg.text[at[0]:]) + ", which belfry does not expand",
+				"write ${params.NAME} as one whole argument, or put the variable in double quotes in a shell script",
+			}
+		}
 	}
 	return nil
+}
+
+// hasFile reports whether an interpreter's script precedes the values.
+func (c commandCheck) hasFile(interpreter word, args []word) bool {
+	return startsWithFile(args) || c.doubtful && startsWithFile(skipOptions(interpreter, args, mayTakeArgument))
 }
 
 // startsWithFile reports whether an interpreter's arguments start with a fixed script, module or archive.
 func startsWithFile(args []word) bool {
 	for _, arg := range args {
-		if arg.fromUser || !plainOption.MatchString(arg.text) {
-			return !arg.fromUser && !arg.isOption() && arg.text != "" && arg.text != "/dev/stdin"
+		if arg.hasValue() || !plainOption.MatchString(arg.text) {
+			return !arg.hasValue() && !arg.isOption() && arg.text != "" && arg.text != "/dev/stdin"
 		}
 	}
 	return false
 }
 
-// runsInput reports whether a command can run its standard input, or make arguments of it.
-func runsInput(command []word) bool {
-	switch {
-	case len(command) == 0:
-		return false
-	case command[0].is(launchers, launchersWithOperand):
-		inner := launched(command[0], command[1:])
-		return inner == nil || runsInput(inner)
+// runsInput reports whether a command can run its standard input, or make arguments of it. The input
+// has values of the given class.
+func (c commandCheck) runsInput(command []word, class paramclass.Class) bool {
+	for len(command) > 0 && command[0].is(launchers, launchersWithOperand) {
+		args := command[1:]
+		inner := c.launched(command[0], args)
+		if inner == nil {
+			return true
+		}
+		if other := otherProgram(command[0], args, inner); other != nil && class == paramclass.Text {
+			inner, c.doubtful = other, true
+		}
+		command = inner
 	}
-	return command[0].is(inputEvaluators) || command[0].is(interpreters) && !startsWithFile(command[1:])
+	return len(command) > 0 && (command[0].is(remoteShells, inputEvaluators) || command[0].is(interpreters) && !c.hasFile(command[0], command[1:]))
 }
 
-func checkShell(shell word, args []word) error {
+func (c commandCheck) checkShell(shell word, args []word) *mistake {
 	inline := false
 	for i, arg := range args {
 		namesOption := i > 0 && args[i-1].isOption() && strings.HasSuffix(strings.ToLower(args[i-1].text), "o") // as in "-o pipefail"
 		switch {
-		case arg.fromUser || inputOption.MatchString(arg.text):
-			return mayRunValue(shell, `write a fixed script, and use "$`+paramVariable+`NAME" in it`)
+		case inline && !arg.isOption() && !namesOption && arg.may < paramclass.Text:
+			return c.checkScript(arg, args[i+1:])
+		case arg.hasValue():
+			return mayRun(shell.text, arg, `write a fixed script, and use "$`+paramVariable+`NAME" in it`)
+		case inputOption.MatchString(arg.text):
+			return &mistake{shell.text + " " + arg.text + " would run text that could contain a parameter", "give it a script file, or -c and a script"}
 		case arg.isOption() || namesOption:
 			inline = inline || scriptOption.MatchString(arg.text)
-		case inline:
-			return checkScript(arg.text, arg.script)
-		case arg.unknown && anyFromUser(args): // the word could be -c
-			return mayRunValue(shell, "name its script file literally, not with a variable")
+		case arg.unknown && widest(args).hasValue(): // the word could be -c
+			return mayRun(shell.text, widest(args), "name its script file literally, not with a variable")
 		case arg.text != "/dev/stdin":
 			return checkNoVariables(args)
 		}
 	}
-	return payloadError("argv", shell.text+" would run its standard input, which could contain a parameter", "give it a script file, or -c and a script")
+	return &mistake{shell.text + " would run its standard input, which could contain a parameter", "give it a script file, or -c and a script"}
+}
+
+// checkRemoteShell accepts values without shell syntax as arguments in the remote command.
+func (c commandCheck) checkRemoteShell(ssh word, args []word) *mistake {
+	start, hasHost := 0, false
+	for ; start < len(args); start++ {
+		if args[start].isOption() || start > 0 && mayTakeArgument(args[start-1]) && !isFlag(ssh, args[start-1]) {
+			continue
+		}
+		if hasHost {
+			break
+		}
+		hasHost = true
+	}
+	if value := widest(args[:start]); !c.mayEvaluate(value.may) {
+		return mayRun(ssh.text, value, "use a parameter of the type choice, or "+useScriptFile)
+	}
+
+	script := widest(args[start:])
+	if script.may == paramclass.Text {
+		return mayRun(ssh.text, script, restrictIt+", or "+useScriptFile)
+	}
+	sources := make([]string, 0, len(args))
+	for _, arg := range args[start:] {
+		sources = append(sources, arg.source)
+	}
+	script.source = strings.Join(sources, " ")
+	script.text = script.source // for the size limit
+	if m := c.checkScript(script, nil); m != nil {
+		return m
+	}
+	return checkNoVariables(args)
 }

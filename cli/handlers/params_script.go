@@ -3,19 +3,27 @@ package handlers
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/belfry-io/belfry/internal/paramclass"
 )
 
 // A scriptCheck follows the values of parameters through a shell script that is part of a payload. It
 // finds mistakes, but is no sandbox, because the job's author can run any command anyway.
 type scriptCheck struct {
-	derived   map[string]bool // the variables that may hold a value
-	constants map[string]word // the latest assignment to each variable
-	readers   map[string]bool // the functions that can run their input
-	depth     int             // the number of enclosing scripts
+	commands commandCheck
+	script   word // its source is the text of the script
+	depth    int  // the number of enclosing scripts
+
+	derived   map[string]taint            // by variable, argumentsOf or outputOf
+	changed   bool                        // derived has grown
+	functions map[syntax.Node]string      // the function that contains each node
+	constants map[string]word             // the latest assignment to each variable
+	readers   map[string]paramclass.Class // for each function that can run its input, the narrowest class that is unsafe there
 }
 
 // These limits bound the work of a check, which grows faster than the script.
@@ -24,127 +32,99 @@ const (
 	maxNestedScripts = 3
 )
 
-// checkScript returns an error if the script would run a value, or split it into several arguments.
-// outer is the check of the enclosing script, or nil.
-func checkScript(script string, outer *scriptCheck) error {
-	if len(script) > maxCheckedScript {
-		return payloadError("argv", fmt.Sprintf("the script of a job with parameters has %d bytes", len(script)), fmt.Sprintf("use at most %d, or run it from a file", maxCheckedScript))
+// checkScript returns a mistake if the script would run a value, or split it into several arguments.
+func (c commandCheck) checkScript(script word, args []word) *mistake {
+	if size := len(script.text); size > maxCheckedScript {
+		return &mistake{fmt.Sprintf("the script of a job with parameters has %d bytes", size), fmt.Sprintf("use at most %d, or run it from a file", maxCheckedScript)}
 	}
-	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
+	if !script.hasValue() {
+		script.source = script.text
+	}
+	file, err := syntax.NewParser().Parse(strings.NewReader(script.source), "")
 	if err != nil {
-		return payloadError("argv", "the script cannot be checked for its use of parameters: "+err.Error(), "correct it, or run it from a file")
+		return &mistake{"the script cannot be checked for its use of parameters: " + err.Error(), "correct it, or run it from a file"}
 	}
 
-	c := scriptCheck{derived: map[string]bool{}, constants: map[string]word{}, readers: map[string]bool{}}
-	if outer != nil {
-		maps.Copy(c.derived, outer.derived)
-		c.depth = outer.depth + 1
+	s := scriptCheck{
+		commands: c, script: script,
+		derived: map[string]taint{}, functions: map[syntax.Node]string{}, constants: map[string]word{}, readers: map[string]paramclass.Class{},
 	}
-	if c.depth >= maxNestedScripts {
-		return payloadError("argv", fmt.Sprintf("the command nests more than %d shell scripts", maxNestedScripts), useScriptFile)
+	if outer := script.script; outer != nil {
+		maps.Copy(s.derived, outer.derived)
+		s.depth = outer.depth + 1
 	}
+	if s.depth >= maxNestedScripts {
+		return &mistake{fmt.Sprintf("the command nests more than %d shell scripts", maxNestedScripts), useScriptFile}
+	}
+	s.derived[argumentsOf("")] = taintOfAll(args)
+	s.followValues(file)
+	return s.checkAll(file)
+}
 
-	// In a loop or a function, a use can precede the assignment.
-	for known := -1; known < len(c.derived); {
-		known = len(c.derived)
-		for node := range syntax.Preorder(file) {
-			c.followAssignment(node)
-		}
-	}
+func (c *scriptCheck) checkAll(file *syntax.File) *mistake {
 	// A function can use a later assignment, so the check starts with the final values. It then follows
 	// the assignments again, so that other commands see the preceding one.
 	for node := range syntax.Preorder(file) {
 		c.followDefinition(node)
 	}
+	name := "script"
+	if c.depth > 0 {
+		name = "inner script"
+	}
 	for node := range syntax.Preorder(file) {
 		c.followDefinition(node)
-		if err := c.check(node); err != nil {
-			return err
+		if at, m := c.check(node); m != nil {
+			return &mistake{fmt.Sprintf("in line %d of the %s, %s", at.Pos().Line(), name, m.problem), m.remedy}
 		}
 	}
 	return nil
 }
 
-func (c *scriptCheck) followAssignment(node syntax.Node) {
-	var name *syntax.Lit
-	switch node := node.(type) {
-	case *syntax.Assign:
-		name = node.Name
-	case *syntax.WordIter:
-		name = node.Name
-	case *syntax.CallExpr: // any input may contain a value
-		if len(node.Args) > 0 && slices.Contains([]string{"read", "mapfile", "readarray"}, node.Args[0].Lit()) {
-			for _, arg := range node.Args[1:] {
-				c.derived[arg.Lit()] = true
+// check returns a mistake in a node, and the part of the node that has it.
+func (c *scriptCheck) check(node syntax.Node) (syntax.Node, *mistake) {
+	for _, arithmetic := range arithmeticOf(node) {
+		if variable := c.evaluatedVariable(arithmetic); variable != "" { // bash runs the commands in an array index
+			return node, &mistake{
+				"arithmetic evaluates the parameter in " + variable + ", which can run commands",
+				"give the parameter the type integer, or use expr or a test in single brackets",
 			}
 		}
-		if len(node.Args) > 2 && node.Args[0].Lit() == "printf" && node.Args[1].Lit() == "-v" {
-			name = &syntax.Lit{Value: node.Args[2].Lit()}
-		}
-	}
-	if name != nil && c.expandsValue(node) {
-		c.derived[name.Value] = true
-	}
-}
-
-// followDefinition records the variables and functions that may stand for a program.
-func (c *scriptCheck) followDefinition(node syntax.Node) {
-	switch node := node.(type) {
-	case *syntax.Assign:
-		if node.Name != nil && node.Value != nil {
-			c.constants[node.Name.Value] = c.wordOf(node.Value.Parts)
-		}
-	case *syntax.FuncDecl:
-		if node.Name != nil {
-			c.readers[node.Name.Value] = c.checkReaders(node.Body) != nil
-		}
-	}
-}
-
-func (c *scriptCheck) holdsValue(variable string) bool {
-	positional := variable != "" && strings.Trim(variable, "0123456789@*") == ""
-	return positional || c.derived[variable] || strings.HasPrefix(variable, paramVariable)
-}
-
-func (c *scriptCheck) expandsValue(root syntax.Node) bool {
-	for node := range syntax.Preorder(root) {
-		switch node := node.(type) {
-		case *syntax.ParamExp:
-			onlyTests := node.Length || usesAlternative(node)
-			if !onlyTests && node.Param != nil && c.holdsValue(node.Param.Value) {
-				return true
-			}
-		case *syntax.CallExpr:
-			if len(node.Args) > 0 && node.Args[0].Lit() == "printenv" {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func (c *scriptCheck) check(node syntax.Node) error {
-	if slices.ContainsFunc(arithmeticOf(node), c.evaluatesValue) { // bash runs the commands in an array index
-		return scriptError(node, "evaluates a parameter as arithmetic, which can run commands", "use expr, or a test in single brackets")
 	}
 	switch node := node.(type) {
 	case *syntax.CallExpr:
 		return c.checkCall(node)
+	case *syntax.WordIter:
+		return c.checkList(node.Items...)
+	case *syntax.ArrayElem:
+		if node.Index == nil && node.Value != nil {
+			return c.checkList(node.Value)
+		}
+	case *syntax.ParamExp:
+		return node, c.checkExpansion(node)
 	case *syntax.Assign:
-		if node.Name != nil && loadsCode(node.Name.Value) && node.Name.Value == strings.ToUpper(node.Name.Value) && c.expandsValue(node) {
-			return scriptError(node, "assigns a parameter to "+node.Name.Value+", which can load code", "use a variable with a lowercase name")
+		if node.Name != nil && loadsCode(node.Name.Value) && node.Name.Value == strings.ToUpper(node.Name.Value) && c.taintOf(node).may != paramclass.None {
+			return node, &mistake{node.Name.Value + ", which can load code, gets the parameter in " + c.variableIn(node), "use a variable with a lowercase name"}
 		}
 	case *syntax.BinaryCmd:
-		if (node.Op == syntax.Pipe || node.Op == syntax.PipeAll) && c.expandsValue(node.X) {
-			return c.checkReaders(node.Y)
+		if isPipe(node) {
+			return c.checkInput(node.X, node.Y)
 		}
 	case *syntax.Stmt:
-		if slices.ContainsFunc(node.Redirs, func(r *syntax.Redirect) bool { return strings.HasPrefix(r.Op.String(), "<") && c.expandsValue(r) }) {
-			return c.checkReaders(node)
+		for _, r := range node.Redirs {
+			if !isInput(r) {
+				continue
+			}
+			if at, m := c.checkInput(r, node); m != nil {
+				return at, m
+			}
 		}
 	}
-	return nil
+	return nil, nil
 }
+
+func isPipe(cmd *syntax.BinaryCmd) bool { return cmd.Op == syntax.Pipe || cmd.Op == syntax.PipeAll }
+
+func isInput(r *syntax.Redirect) bool { return strings.HasPrefix(r.Op.String(), "<") }
 
 // arithmeticOf returns the parts of a node that bash evaluates as arithmetic. Some may be nil.
 func arithmeticOf(node syntax.Node) []syntax.Node {
@@ -172,130 +152,152 @@ func arithmeticOf(node syntax.Node) []syntax.Node {
 	return nil
 }
 
-// evaluatesValue reports whether arithmetic uses a value, whose variable needs no "$" there.
-func (c *scriptCheck) evaluatesValue(arithmetic syntax.Node) bool {
+// evaluatedVariable returns a variable through which arithmetic gets a value that can be another
+// variable's name, or "". A variable needs no "$" there.
+func (c *scriptCheck) evaluatedVariable(arithmetic syntax.Node) string {
 	if arithmetic == nil {
-		return false
+		return ""
 	}
 	for node := range syntax.Preorder(arithmetic) {
-		if name, ok := node.(*syntax.Lit); ok && syntax.ValidName(name.Value) && c.holdsValue(name.Value) {
-			return true
+		if name, ok := node.(*syntax.Lit); ok && syntax.ValidName(name.Value) && c.taintOfVariable(name.Value, node).may > paramclass.Fixed {
+			return "$" + name.Value
 		}
 	}
-	return c.expandsValue(arithmetic)
+	if c.taintOf(arithmetic).may > paramclass.Fixed {
+		return c.variableIn(arithmetic)
+	}
+	return ""
 }
 
-// checkReaders checks a statement whose standard input may contain a value.
-func (c *scriptCheck) checkReaders(statement *syntax.Stmt) error {
+// checkInput checks a statement whose standard input comes from source.
+func (c *scriptCheck) checkInput(source syntax.Node, statement *syntax.Stmt) (syntax.Node, *mistake) {
+	class := c.taintOf(source).may
+	if c.commands.mayEvaluate(class) {
+		return nil, nil
+	}
+	if reader := c.readerIn(statement, class); reader != nil {
+		return reader, &mistake{"the parameter in " + c.variableIn(source) + " is the input of a program that can run its input", useScriptFile}
+	}
+	return nil, nil
+}
+
+// readerIn returns a call in the statement that can run input with values of a class, or nil.
+func (c *scriptCheck) readerIn(statement *syntax.Stmt, class paramclass.Class) *syntax.CallExpr {
 	for node := range syntax.Preorder(statement) {
 		call, ok := node.(*syntax.CallExpr)
-		if ok && len(call.Args) > 0 && (c.readers[call.Args[0].Lit()] || runsInput(c.wordsOf(call))) {
-			return scriptError(call, "puts a parameter into the input of a program that can run its input", useScriptFile)
-		}
-	}
-	return nil
-}
-
-func (c *scriptCheck) checkCall(call *syntax.CallExpr) error {
-	if err := checkCommand(c.wordsOf(call)); err != nil {
-		return err
-	}
-	for _, arg := range call.Args {
-		if slices.ContainsFunc(arg.Parts, c.splitsValue) {
-			return scriptError(arg, "expands a parameter without quotes, so its value could become several arguments", "put the variable in double quotes")
-		}
-	}
-	return nil
-}
-
-// splitsValue reports whether a part of a word expands a value outside double quotes.
-func (c *scriptCheck) splitsValue(part syntax.WordPart) bool {
-	switch part := part.(type) {
-	case *syntax.DblQuoted:
-		return false
-	case *syntax.ParamExp:
-		if usesAlternative(part) && part.Exp.Word != nil {
-			return slices.ContainsFunc(part.Exp.Word.Parts, c.splitsValue)
-		}
-	}
-	return c.expandsValue(part)
-}
-
-// usesAlternative reports whether an expansion only tests its variable, as ${NAME:+text} does.
-func usesAlternative(e *syntax.ParamExp) bool {
-	return e.Exp != nil && (e.Exp.Op == syntax.AlternateUnset || e.Exp.Op == syntax.AlternateUnsetOrNull)
-}
-
-// wordsOf returns the words of a call, with the text of the variables that the script has assigned.
-func (c *scriptCheck) wordsOf(call *syntax.CallExpr) (command []word) {
-	for _, arg := range call.Args {
-		whole := c.wordOf(arg.Parts)
-		whole.fromUser = c.expandsValue(arg)
-		if _, unquoted := arg.Parts[0].(*syntax.ParamExp); !unquoted || whole.fromUser || whole.unknown {
-			command = append(command, whole)
+		if !ok {
 			continue
 		}
-		for field := range strings.FieldsSeq(whole.text) {
-			command = append(command, word{text: field, script: c})
+		if unsafe, found := c.readers[nameOf(call)]; found && class >= unsafe || c.commands.runsInput(c.wordsOf(call), class) {
+			return call
 		}
 	}
-	return command
+	return nil
 }
 
-// maxConstant is the length up to which wordOf expands variables, because each assignment can
-// double the length.
-const maxConstant = 256
+func (c *scriptCheck) checkCall(call *syntax.CallExpr) (syntax.Node, *mistake) {
+	command := c.wordsOf(call)
+	if m := c.commands.check(command); m != nil {
+		return call, m
+	}
+	for _, name := range variableNames(command) {
+		if name.copied == paramclass.Text {
+			return call, namesVariable(name.variable)
+		}
+	}
+	for _, arg := range call.Args {
+		if part := c.unquoted(arg.Parts, func(t taint) bool { return !t.may.Restricted() }); part != nil {
+			return part, c.splits(part)
+		}
+	}
+	return nil, nil
+}
 
-// wordOf returns a word without its quotes, and with the known results of its expansions.
-func (c *scriptCheck) wordOf(parts []syntax.WordPart) word {
-	var text strings.Builder
-	expands := false
+// checkList checks the words of a loop or an array. Splitting is their purpose, so it is a mistake only
+// if a value can then become an option or a file name pattern.
+func (c *scriptCheck) checkList(items ...*syntax.Word) (syntax.Node, *mistake) {
+	for _, item := range items {
+		if part := c.unquoted(item.Parts, func(t taint) bool { return t.copied == paramclass.Text }); part != nil {
+			return part, c.splits(part)
+		}
+	}
+	return nil, nil
+}
+
+func (c *scriptCheck) splits(part syntax.WordPart) *mistake {
+	variable := c.variableIn(part)
+	if _, direct := part.(*syntax.ParamExp); !direct {
+		variable = "the substitution with " + variable
+	}
+	return &mistake{variable + " has no quotes, so a parameter's value could become several arguments", "put it in double quotes, or " + restrictIt}
+}
+
+// unquoted returns the first expansion outside double quotes whose taint is unsafe, or nil.
+func (c *scriptCheck) unquoted(parts []syntax.WordPart, unsafe func(taint) bool) syntax.WordPart {
 	for _, part := range parts {
 		switch part := part.(type) {
-		case *syntax.Lit:
-			text.WriteString(part.Value)
-		case *syntax.SglQuoted:
-			text.WriteString(part.Value)
-		case *syntax.DblQuoted:
-			quoted := c.wordOf(part.Parts)
-			text.WriteString(quoted.text)
-			expands = expands || quoted.unknown
+		case *syntax.DblQuoted, *syntax.SglQuoted, *syntax.Lit:
+			continue
 		case *syntax.ParamExp:
-			if value := c.constantOf(part); text.Len()+len(value) <= maxConstant {
-				text.WriteString(value)
+			if usesAlternative(part) && part.Exp.Word != nil {
+				if inner := c.unquoted(part.Exp.Word.Parts, unsafe); inner != nil {
+					return inner
+				}
+				continue
 			}
-			expands = true // even if the variable is empty, because another branch may have assigned it
-		default:
-			expands = true
+		}
+		if unsafe(c.taintOf(part)) {
+			return part
 		}
 	}
-	return word{text: text.String(), unknown: expands && text.Len() == 0, script: c}
+	return nil
 }
 
-// constantOf returns the result of an expansion, which is the variable's latest assignment or its default.
-// It returns "" if the result is unknown.
-func (c *scriptCheck) constantOf(e *syntax.ParamExp) string {
-	if e.Param == nil || usesAlternative(e) {
-		return ""
+// checkExpansion checks the expansions that interpret a variable's value.
+func (c *scriptCheck) checkExpansion(e *syntax.ParamExp) *mistake {
+	if e.Param == nil {
+		return nil
 	}
-	value := c.constants[e.Param.Value]
-	switch {
-	case changesValue(e) && !value.isKnownProgram(): // ${DB##*/} probably still names the program
-		return ""
-	case value.text == "" && e.Exp != nil && e.Exp.Op == syntax.DefaultUnsetOrNull && e.Exp.Word != nil:
-		return c.wordOf(e.Exp.Word.Parts).text
+	name := e.Param.Value
+	class := c.taintOfVariable(name, e).copied
+	if class == paramclass.Text && e.Exp != nil && e.Exp.Op == syntax.OtherParamOps && e.Exp.Word != nil && e.Exp.Word.Lit() == "P" {
+		return &mistake{"the parameter in $" + name + " is expanded as a prompt, which can run commands", `remove "@P"`}
 	}
-	return value.text
+	// Even a restricted value could select a secret, unless the name has a fixed start.
+	source := c.constants[name].source
+	hasPrefix := source != "" && !strings.HasPrefix(source, valueMark)
+	if isIndirect(e) && (class == paramclass.Text || class > paramclass.Fixed && !hasPrefix) {
+		return namesVariable("$" + name)
+	}
+	return nil
 }
 
-// changesValue reports whether the expansion of a variable that is not empty can differ from its value.
-func changesValue(e *syntax.ParamExp) bool {
-	onlyIfEmpty := []syntax.ParExpOperator{
-		syntax.DefaultUnset, syntax.DefaultUnsetOrNull, syntax.AssignUnset, syntax.AssignUnsetOrNull, syntax.ErrorUnset, syntax.ErrorUnsetOrNull,
-	}
-	return e.Excl || e.Length || e.Index != nil || e.Slice != nil || e.Repl != nil || e.Exp != nil && !slices.Contains(onlyIfEmpty, e.Exp.Op)
+// isIndirect reports whether an expansion is ${!NAME}, and not a list of names or indexes.
+func isIndirect(e *syntax.ParamExp) bool {
+	index, ok := e.Index.(*syntax.Word)
+	listsIndexes := ok && (index.Lit() == "@" || index.Lit() == "*")
+	return e.Excl && e.Names == 0 && !listsIndexes
 }
 
-func scriptError(at syntax.Node, problem, remedy string) error {
-	return payloadError("argv", fmt.Sprintf("line %d of the script %s", at.Pos().Line(), problem), remedy)
+var promptOption = regexp.MustCompile(`^-[a-z]*p$`) // of read
+
+// variableNames returns the arguments that a builtin of bash takes for the names of variables.
+func variableNames(command []word) (names []word) {
+	for i := 1; i < len(command); i++ {
+		previous := command[i-1].text
+		switch builtin := command[0].text; {
+		case builtin == "unset",
+			builtin == "read" && !promptOption.MatchString(previous),
+			previous == "-v" && (builtin == "test" || builtin == "[" || builtin == "printf" && i == 2):
+			names = append(names, command[i])
+		}
+	}
+	return names
+}
+
+func namesVariable(variable string) *mistake {
+	return &mistake{
+		"the parameter in " + variable + " names a variable, which can run commands or reveal a secret",
+		"use a case statement, or give the parameter the type choice",
+	}
 }
