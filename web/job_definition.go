@@ -21,7 +21,7 @@ type definitionResponse struct {
 	Changed []string `json:"changed,omitempty"` // fields that a PATCH changed
 	Ignored string   `json:"ignored,omitempty"` // why the definition was not stored
 
-	Warnings []string `json:"warnings,omitempty"` // joins and downstream jobs that cannot work with this definition
+	Warnings []string `json:"warnings,omitempty"` // joins and downstream jobs that cannot work with this definition, and unrestricted parameters
 
 	old, stored *core.Job // old is nil if the job is new
 }
@@ -123,7 +123,7 @@ func (q *request) put() (any, error) {
 	return q.withWarnings(a), nil
 }
 
-// withWarnings adds the warnings about the links of the stored definition to a.
+// withWarnings adds the warnings about the links and parameters of the stored definition to a.
 func (q *request) withWarnings(a *definitionResponse) *definitionResponse {
 	a.Warnings = joblinks.NewChecker(q.api.s).CheckJoinsOf(q.Context(), a.old, a.stored).Warnings()
 	return a

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/belfrytest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestRunWithParametersAndFindIt(t *testing.T) {
@@ -45,5 +47,19 @@ func TestRunWithParametersAndFindIt(t *testing.T) {
 				t.Errorf("%s: got %v, want %d runs", query, runs, want)
 			}
 		}
+	})
+}
+
+func TestStoringAnUnrestrictedParameterWarns(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const warning = `of send accepts white space or shell syntax`
+		b := newFixture(t, Options{})
+		b.want(201, warning, "PUT", "jobs/send", `{"schedule": "manual", "handler": "exec", "payload": {"argv": ["true"]}, "params": [{"name": "who"}]}`)
+		b.want(200, warning, "PATCH", "jobs/send", `{"description": "Sends."}`)
+		if w := b.send("PATCH", "/api/v1/jobs/send", `{"params": [{"name": "who", "pattern": "[a-z]+"}]}`); w.Code != 200 || strings.Contains(w.Body.String(), "warnings") {
+			t.Errorf("with a pattern: %d %s", w.Code, w.Body)
+		}
+		b.want(200, warning, "POST", "jobs/send/rollback", "")
 	})
 }

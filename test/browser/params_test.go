@@ -39,8 +39,11 @@ func TestOperatorRunsAJobWithParameters(t *testing.T) {
 	v.do("find it by its description", typeIn("#search", "bills"), firstResult("invoices/resend"), chromedp.KeyEvent("\r"),
 		see("<b>bills</b> again. Runbook"), click(".head [data-do=run]"))
 	v.do("bad values", typeIn(paramInput("customer"), "1042"), typeIn(paramInput("copies"), "two"), click("dialog .main"),
-		see(`that matches "C-[0-9]+"`), see("a whole number such as 42"), wait(`document.activeElement.name === "params.customer"`))
+		see(`"1042" is not allowed. The number in the ticket, such as C-1042. Use one line of text that matches "C-[0-9]+".`),
+		wait(`document.querySelector("dialog").innerText.split("The number in the ticket").length === 2`),
+		see("a whole number such as 42"), wait(`document.activeElement.name === "params.customer"`))
 	v.fitsPhones("params-error")
+	v.do("a pasted space", typeIn(paramInput("customer"), "C-1042 "), click("dialog .main"), see("starts or ends with a space"), see("The number in the ticket"))
 	v.do("good values", typeIn(paramInput("customer"), "C-1042"), typeIn(paramInput("copies"), "2"), typeIn(paramInput("note"), markup),
 		click("dialog .main"), closed, see("Output so far"), showsValue(markup), clearToasts())
 	v.fitsPhones("params-running")
@@ -80,7 +83,7 @@ func TestFormDeclaresAndUsesAParameter(t *testing.T) {
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "send", Handler: "exec", Schedule: core.Manual(), Params: []core.Param{{Name: "old"}}, Payload: core.RawJSON([]byte(`{"argv":["true"]}`))})
 	v.do("edit", desktop(), navigate(v.base+"#/edit/send"), typeIn("#f-params", `[{"name": "who"}]`),
-		typeIn("#f-command", `echo ${params.who} "${params.who}"`), click("form.edit .main"), see("Saved send"))
+		typeIn("#f-command", `echo ${params.who} "${params.who}"`), click("form.edit .main"), see("Saved send"), see(`the parameter "who" of send accepts white space or shell syntax`))
 	got := v.definition("send")
 	if !strings.Contains(got, `{"argv":["echo","${params.who}","${params.who}"]}`) || !strings.Contains(got, `"params":[{"name":"who"}]`) {
 		t.Errorf("the job is %s", got)

@@ -1,6 +1,6 @@
 // The audit log of all jobs or of one job, with rollback.
 import { h, api, path, link, at, cap, button } from './lib.js';
-import { ask, toast } from './dialog.js';
+import { ask, report } from './dialog.js';
 import { jobTarget } from './access.js';
 import { tasksLink } from './queues.js';
 
@@ -19,8 +19,8 @@ export const page = {
 	do: {
 		rollback({ id, entry }) {
 			ask(`Roll back ${id}?`, [h('p', 'The job gets the definition that it had before this change. Later edits are undone too. If the job was deleted, its counts start at zero, also for its maximum runs.')], 'Roll back', async () => {
-				await api('POST', `jobs/${path(id)}/rollback`, { entry });
-				toast(`${id} rolled back`);
+				const { warnings } = await api('POST', `jobs/${path(id)}/rollback`, { entry });
+				report(`${id} rolled back`, warnings);
 			});
 		},
 	},

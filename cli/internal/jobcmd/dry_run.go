@@ -53,7 +53,7 @@ func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Jo
 		case len(a.Next) < dryTimes:
 			fmt.Fprintln(w, "no further fire times")
 		}
-		a.joinWarningRows(w)
+		a.warningRows(w)
 	})
 }
 

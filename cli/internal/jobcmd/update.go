@@ -146,7 +146,7 @@ func (a *redefinition) whenRow(w io.Writer) {
 	}
 }
 
-func (a *redefinition) joinWarningRows(w io.Writer) {
+func (a *redefinition) warningRows(w io.Writer) {
 	for _, warning := range a.Warnings() {
 		fmt.Fprintln(w, "  warning:", output.Cell(warning))
 	}
@@ -216,6 +216,6 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 		for _, id := range a.Missing {
 			fmt.Fprintf(w, "  missing: downstream job %s does not exist; create it with belfry job add\n", output.Cell(id))
 		}
-		a.joinWarningRows(w)
+		a.warningRows(w)
 	})
 }

@@ -29,7 +29,7 @@ func (plan *podPlan) importJobs(ctx context.Context, s *core.Scheduler) (time.Ti
 	defer cancel()
 	w := execlog.NewWindow(time.Now(), plan.length)
 	run, err := w.Put(ctx, s, plan.file.Jobs, 0)
-	plan.file.LogJoinWarnings(ctx, s, plan.options.Logger)
+	plan.file.LogWarnings(ctx, s, plan.options.Logger)
 	if err != nil || plan.evidence == "" {
 		return w.To, err
 	}
@@ -128,7 +128,7 @@ func (plan *podPlan) sync(ctx context.Context, s *core.Scheduler, file *jobsync.
 	if err != nil {
 		return fmt.Errorf("compare the calendars: %w", err)
 	}
-	file.LogJoinWarnings(ctx, s, log)
+	file.LogWarnings(ctx, s, log)
 	for _, ch := range calendars {
 		if ch.Note != "" {
 			log.Warn("calendar in the jobs file not applied", slog.String("id", ch.ID), slog.String("reason", ch.Note))
