@@ -46,11 +46,14 @@ func call(t *testing.T, bin, dir, backend, line string) result {
 }
 
 // clientCommands manage jobs, either directly in a store or through a server's HTTP API.
-var clientCommands = []string{"job", "task", "runs", "why", "pods", "locks", "calendar", "doctor", "audit", "token", "maintenance", "queues", "archive"}
+var clientCommands = []string{
+	"job", "task", "runs", "why", "pods", "locks", "calendar", "doctor", "audit", "token", "maintenance", "queues", "archive", "groups", "upgrade",
+}
 
 // withoutTimeout adds a --wait flag that a busy machine does not exceed, if the command has that flag.
 func withoutTimeout(args []string) []string {
-	if !slices.Contains(clientCommands, args[0]) && !slices.Contains([]string{"backup", "restore", "migrate", "upgrade"}, args[0]) {
+	connects := slices.Contains(clientCommands, args[0]) || slices.Contains([]string{"backup", "restore", "migrate"}, args[0])
+	if !connects || strings.HasPrefix(strings.Join(args, " "), "job check") {
 		return args
 	}
 	end := slices.Index(args, "--")

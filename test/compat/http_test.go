@@ -79,6 +79,20 @@ const laneRequests = `200 POST /task-batches {"tasks":[{"handler":"log","id":"b"
 200 GET /me
 `
 
+// overrideRequests use the routes that version 0.5.0 added.
+const overrideRequests = `200 PUT /groups/db/override {"limit":2,"reason":"campaign"}
+200 PUT /queues/none/override {"rate":"50/1s"}
+200 GET /task-groups
+200 GET /maintenance
+204 DELETE /groups/db/override
+204 DELETE /queues/none/override
+404 DELETE /queues/none/override
+200 GET /recent-runs
+201 PUT /jobs/resend {"schedule":"manual","handler":"log","queue":"none","params":[{"name":"who"}]}
+202 POST /jobs/resend/runs {"params":{"who":"ann"}}
+422 POST /jobs/resend/runs {"params":{"nobody":"1"}}
+`
+
 // testHTTP returns a check that compares the OpenAPI description, the metrics and the responses to
 // the requests in script.
 func testHTTP(script string) check {

@@ -54,8 +54,9 @@ func testStoredLanes(t *testing.T, s store, writer, reader string) {
 	handOverLanes(t, s, writer, reader, "")
 }
 
-// handOverLanes is testStoredLanes with commands that the writer runs last.
-func handOverLanes(t *testing.T, s store, writer, reader, last string) {
+// handOverLanes is testStoredLanes for a reader that may need a lower level. undo is the command
+// with which the writer then lowers the level, or "".
+func handOverLanes(t *testing.T, s store, writer, reader, undo string) {
 	t.Helper()
 	const discarded = "task enqueue --id discarded --discard -- sh DIR/program"
 	x := newScenario(t, s)
@@ -71,12 +72,13 @@ func handOverLanes(t *testing.T, s store, writer, reader, last string) {
 	x.do(writer, "maintenance hold --reason upgrade --drain\n"+laneTasks)
 	before := must(t, writer, s, "task list -o json").json(t)
 	stop(p)
-	x.do(writer, last)
+	x.do(writer, undo)
 
 	startServing(t, reader, s, "reader")
 	for _, what := range lacks("$", before, must(t, reader, s, "task list -o json").json(t), true) {
-		rewritten := last != "" && strings.Contains(what, ".version is ")       // the undo converts the records
-		if !rewritten && !strings.HasSuffix(what, ".progress.ticket is gone") { // no release has this field yet
+		// The undo converts the records, and version 0.4.0 does not show tickets.
+		downgraded := strings.Contains(what, ".version is ") || strings.HasSuffix(what, ".progress.ticket is gone")
+		if undo == "" || !downgraded {
 			t.Errorf("belfry task list: %s", what)
 		}
 	}
@@ -93,14 +95,15 @@ func handOverLanes(t *testing.T, s store, writer, reader, last string) {
 	x.expectOrder("exec~one", "exec~two", "exec~three", "exec~four")
 }
 
-// testDowngradedLanes checks that the release runs all of that when the current version has stored it.
-func testDowngradedLanes(t *testing.T, released, current string) {
-	handOverLanes(t, redisStore(t), current, released, "upgrade undo")
+// testDowngradedLanes returns a check that the release runs all of that when the current version has
+// stored it.
+func testDowngradedLanes(undo string) check {
+	return func(t *testing.T, released, current string) { handOverLanes(t, redisStore(t), current, released, undo) }
 }
 
 // testMixedLanes lets both versions enqueue and run tasks at once, and feed one join.
-func testMixedLanes(t *testing.T, released, current string) {
-	x := newScenario(t, redisStore(t))
+func testMixedLanes(t *testing.T, s store, released, current string) {
+	x := newScenario(t, s)
 	startServing(t, released, x.s, "old", "--queues", "default,old")
 	startServing(t, current, x.s, "new", "--queues", "default,new")
 	x.importLaneJobs(released)

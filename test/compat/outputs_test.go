@@ -150,6 +150,27 @@ task delete log~soon -o json
 archive list -o json
 `
 
+// overrideLines lists commands that use the features added in version 0.5.0.
+const overrideLines = `job check jobs.yaml -o json
+job check bad.yaml -o json
+job add resend --schedule manual --handler log --queue none --params "[{name: who}]" --description Text -o json
+job run resend --param who=ann -o json
+job run resend --param nobody=1
+task enqueue log --id grouped --queue none --group acme -o json
+groups set acme --limit 2 --rate 100/1m --reason campaign -o json
+groups set acme
+queues set none --rate 50/1s --until +1h -o json
+groups -o json
+maintenance status -o json
+groups clear acme -o json
+groups clear acme
+queues clear none -o json
+task delete --group acme --erase-errors --yes -o json
+upgrade undo -o json
+upgrade status -o json
+upgrade finish -o json
+`
+
 // A client runs the lines of a script on a store of its own.
 type client struct {
 	name     string

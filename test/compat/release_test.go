@@ -1,6 +1,7 @@
 package compat_test
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -53,8 +54,6 @@ func checksFor(commit string) map[string]check {
 		"outputs":         testOutputs(commandLines),
 		"stored":          storeCheck(testStored).on(commit, 1, backends...),
 		"progress":        testProgress,
-		"parameters":      testParameters,
-		"unknown-feature": testUnknownFeature,
 		"mixed-fleet":     storeCheck(testFleet).on(commit, fleetPods, backends...),
 		"rolling-upgrade": storeCheck(testUpgrade).on(commit, upgradePods, "redis", "raft"),
 	}
@@ -71,10 +70,6 @@ func checksFor(commit string) map[string]check {
 			"lapsed-schedule": testLapsedSchedule,
 			"resumed-timing":  testResumedTiming,
 		})
-	}
-	if commit == proctest.FourthRelease {
-		checks["override-commands"] = testOverrideCommands
-		checks["compact-tasks"] = testCompactTasks
 	}
 	if commit == proctest.SecondRelease {
 		checks["dropped-join"] = testDroppedJoin
@@ -103,26 +98,22 @@ func checksFor(commit string) map[string]check {
 			"unknown-migration":   testUnknownMigration,
 		})
 	}
-	maps.Copy(checks, laneChecksFor(commit, backends))
+	maps.Copy(checks, laneChecksFor(commit))
+	maps.Copy(checks, levelChecksFor(commit, backends))
 	return checks
 }
 
 // laneChecksFor returns the checks that depend on whether a release has the features of version 0.4.0.
-func laneChecksFor(commit string, backends []string) map[string]check {
+func laneChecksFor(commit string) map[string]check {
 	const lines = commandLines + featureLines + operationLines + laneLines
 	switch {
 	case since(commit, proctest.FourthRelease):
 		return map[string]check{
-			"outputs":               testOutputs(lines),
-			"remote-outputs":        testRemoteOutputs(lines),
-			"http":                  testHTTP(requests + operationRequests + laneRequests),
-			"stored-lanes":          storeCheck(testStoredLanes).on(commit, 1, backends...),
-			"downgraded-lanes":      testDowngradedLanes,
-			"mixed-lanes":           testMixedLanes,
-			"repeated-put":          testRepeatedPut,
-			"archive-segments":      testSegments,
-			"unknown-feature-lanes": testUnknownFeatureInLanes,
-			"unlisted-feature":      testUnlistedFeature,
+			"outputs":          testOutputs(lines),
+			"remote-outputs":   testRemoteOutputs(lines),
+			"http":             testHTTP(requests + operationRequests + laneRequests),
+			"repeated-put":     testRepeatedPut,
+			"archive-segments": testSegments,
 		}
 	case commit == proctest.ThirdRelease:
 		return map[string]check{
@@ -134,6 +125,40 @@ func laneChecksFor(commit string, backends []string) map[string]check {
 		}
 	}
 	return map[string]check{"unknown-timing": testUnknownTiming}
+}
+
+// levelChecksFor returns the checks that depend on whether a release has the store levels and the
+// other features of version 0.5.0.
+func levelChecksFor(commit string, backends []string) map[string]check {
+	if since(commit, proctest.FifthRelease) {
+		const lines = commandLines + featureLines + operationLines + laneLines + overrideLines
+		checks := map[string]check{
+			"outputs":          testOutputs(lines),
+			"remote-outputs":   testRemoteOutputs(lines),
+			"http":             testHTTP(requests + operationRequests + laneRequests + overrideRequests),
+			"downgraded-lanes": testDowngradedLanes(""),
+		}
+		for _, level := range []int{1, 2} {
+			suffix := fmt.Sprint("-level-", level)
+			checks["stored-lanes"+suffix] = storeCheck(testStoredLanes).at(level).on(commit, 1, backends...)
+			checks["mixed-lanes"+suffix] = storeCheck(testMixedLanes).at(level).on(commit, 1, "redis")
+			checks["mixed-overrides"+suffix] = storeCheck(testMixedOverrides).at(level).on(commit, 1, "redis")
+		}
+		return checks
+	}
+	checks := map[string]check{"parameters": testParameters, "unknown-feature": testUnknownFeature}
+	if commit == proctest.FourthRelease {
+		maps.Copy(checks, map[string]check{
+			"stored-lanes":          storeCheck(testStoredLanes).on(commit, 1, backends...),
+			"downgraded-lanes":      testDowngradedLanes("upgrade undo"),
+			"mixed-lanes":           storeCheck(testMixedLanes).on(commit, 1, "redis"),
+			"unknown-feature-lanes": testUnknownFeatureInLanes,
+			"unlisted-feature":      testUnlistedFeature,
+			"override-commands":     testOverrideCommands,
+			"compact-tasks":         testCompactTasks,
+		})
+	}
+	return checks
 }
 
 // since reports whether commit is the release first or a later release.

@@ -62,6 +62,27 @@ func raftStore(t *testing.T, pods int) store {
 // A storeCheck is a [check] that works with any backend.
 type storeCheck func(t *testing.T, s store, released, current string)
 
+// at returns a check that runs c on a store that the release has set to a level, and that both
+// versions report that level afterwards. On Raft, c must leave its only pod running.
+func (c storeCheck) at(level int) storeCheck {
+	return func(t *testing.T, s store, released, current string) {
+		x, command := newScenario(t, s), map[int]string{1: "upgrade undo", 2: "upgrade finish"}[level]
+		if s.kind == "raft" { // the store is unavailable without a pod
+			p := startServing(t, released, s, "idle", "--queues", "none")
+			x.do(released, command)
+			stop(p)
+		} else {
+			x.do(released, command)
+		}
+		c(t, s, released, current)
+		for _, bin := range []string{released, current} {
+			if got := x.field(bin, "upgrade status", "level"); got != float64(level) {
+				t.Errorf("the store has level %v, want %d", got, level)
+			}
+		}
+	}
+}
+
 // on returns a check that runs c on each kind of backend, in parallel subtests. The stores suit
 // the release with the given commit and the given number of pods.
 func (c storeCheck) on(commit string, pods int, kinds ...string) check {

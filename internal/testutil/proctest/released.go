@@ -16,10 +16,13 @@ const (
 	SecondRelease = "80bd04a2e1285f6e23ec6a8e4d2db7f1c93d83e7" // 0.2.0
 	ThirdRelease  = "c368a1b43a8bdae30b5c0205a703b26f92a645f4" // 0.3.0
 	FourthRelease = "f04013a3692bdf449e5100b69081e1a819641d23" // 0.4.0
+	FifthRelease  = "9bf76c3736b85df9de9589721b0d3478f0817a30" // 0.5.0
 )
 
 // Releases returns the commits of all releases, oldest first.
-func Releases() []string { return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease} }
+func Releases() []string {
+	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease}
+}
 
 // ReleasedSource returns a directory with the source of a commit from this checkout's history.
 // Without that history the test is skipped, or fails if BELFRY_REQUIRE names history.
