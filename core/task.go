@@ -103,6 +103,13 @@ func TaskID(handler, id string) string { return handler + keyspace.TaskMark + id
 // Debounce, and moves a zero or past start time to the present.
 func (t Task) Job() Job { return publicJob(t.definition()) }
 
+// Validate applies the checks of [Scheduler.Enqueue] that need no store. It returns one
+// [*FieldError] for each problem, combined with [errors.Join].
+func (t Task) Validate() error {
+	_, err := t.validDefinition(new(keyspace.TaskIDs), 0)
+	return err
+}
+
 // definition is the only conversion from a task to a job.
 func (t *Task) definition() *jobdef.Job {
 	j := &jobdef.Job{

@@ -31,8 +31,9 @@ With --id, you can safely repeat the command. It changes nothing while a task wi
 and ID is stored. With --debounce, it replaces that task instead.
 
 --file enqueues many tasks. Each line is a JSON object with the fields of a task, and the command line
-sets the fields that a line omits. Nothing is enqueued if a line is malformed, but a task that the
-backend rejects does not stop the others. JSON output has a result for each line.
+sets the fields that a line omits. Nothing is enqueued if a line is invalid. A task that only the
+server can reject, such as one outside the token's scope, does not stop the others. JSON output has a
+result for each line.
 
   belfry task enqueue email --payload '{"user":42}'
   belfry task enqueue email --id welcome-42 --at +24h --group mail --group-rate 100/1m

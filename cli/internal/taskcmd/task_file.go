@@ -54,20 +54,23 @@ func (f *taskFile) tasks(in io.Reader) iter.Seq2[taskLine, error] {
 	}
 }
 
-// check returns the number of tasks in the input, or the errors of its malformed lines.
+// check returns the number of tasks in the input, or the errors of its invalid lines.
 func (f *taskFile) check(in io.Reader) (count int, _ error) {
-	malformed := lineErrors{file: f.name}
+	invalid := lineErrors{file: f.name}
 	for t, err := range f.tasks(in) {
 		if err != nil {
 			return 0, err
 		}
+		if t.err == nil {
+			t.err = t.task.Validate()
+		}
 		if t.err != nil {
-			malformed.add(t.line, t.err)
+			invalid.add(t.line, t.err)
 		}
 		f.noteWarning(&t)
 		count++
 	}
-	return count, malformed.err()
+	return count, invalid.err()
 }
 
 // noteWarning keeps the warning of a line, unless an earlier line had a warning.

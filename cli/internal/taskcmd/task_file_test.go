@@ -3,11 +3,13 @@ package taskcmd
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
@@ -82,6 +84,57 @@ func TestMalformedTaskFiles(t *testing.T) {
 	} {
 		if _, err := fileWith(t, core.Task{Handler: "mail"}).check(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40q: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+// The check must reject exactly the lines that Enqueue would reject, and name the same field.
+func TestCheckAgreesWithEnqueue(t *testing.T) {
+	t.Parallel()
+	store := memory.New()
+	defer store.Close()
+	s, err := core.New(store, &core.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	long := func(field string, n int) string { return fmt.Sprintf("{%q: %q}", field, strings.Repeat("a", n)) }
+	for line, field := range map[string]string{ // the field is empty if the line is valid
+		`{"priority": 100}`:                    "",
+		`{"priority": 500}`:                    "priority",
+		`{"id": "a\tb"}`:                       "id",
+		`{"labels": {"": "a"}}`:                "labels",
+		`{"group": "a\tb"}`:                    "group",
+		`{"group_limit": 2}`:                   "group_limit",
+		`{"group_rate": "1/1s"}`:               "group_rate",
+		`{"queue": "a b"}`:                     "queue",
+		`{"ordered": true}`:                    "ordered",
+		`{"debounce": "1s"}`:                   "debounce",
+		`{"max_delay": "1s"}`:                  "max_delay",
+		`{"retention": "1s"}`:                  "retention",
+		`{"timeout": "-1s"}`:                   "timeout",
+		`{"retry": {"max": -2}}`:               "retry.max",
+		`{"at": "+2h", "deadline": "+1h"}`:     "at",
+		`{"at": "2020-01-01T00:00:00Z"}`:       "",
+		`{"deadline": "2020-01-01T00:00:00Z"}`: "",
+
+		`{"at_most_once": true, "retry": {"max": 1}}`: "at_most_once",
+
+		long("id", 195):        "",
+		long("id", 196):        "id",
+		long("handler", 199):   "",
+		long("payload", 1<<20): "payload",
+	} {
+		flags := core.Task{Handler: "mail"}
+		_, checked := fileWith(t, flags).check(strings.NewReader("{}\n" + line + "\n{}"))
+		_, enqueued := s.Enqueue(t.Context(), readTasks(t, flags, line)[0].task)
+		if field == "" {
+			if checked != nil || enqueued != nil {
+				t.Errorf("%.40s: the check returned %v, and Enqueue %v", line, checked, enqueued)
+			}
+			continue
+		}
+		if !strings.HasPrefix(fmt.Sprint(checked), "f, line 2: "+field) || !strings.HasPrefix(fmt.Sprint(enqueued), "enqueue task: "+field) {
+			t.Errorf("%.40s: the check returned %v, and Enqueue %v; want errors for %s", line, checked, enqueued, field)
 		}
 	}
 }
