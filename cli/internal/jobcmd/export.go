@@ -55,10 +55,9 @@ func runExport(env *cmdutil.Env, c *cli.Context) error {
 
 // An exporter writes jobs to a job file.
 type exporter struct {
-	file      *jobfile.Writer
-	warnings  io.Writer
-	progress  *cmdutil.Progress
-	collector cmdutil.Collector
+	file     *jobfile.Writer
+	warnings io.Writer
+	progress *cmdutil.Progress
 }
 
 // export writes the jobs and tasks that match query, and completes the file.
@@ -83,7 +82,7 @@ func (x *exporter) export(ctx context.Context, s client.Client, query core.JobQu
 			usedCalendars[name] = true
 		}
 		x.progress.Add(1)
-		x.collector.Add(1)
+		cmdutil.LimitGarbage()
 		if left--; left == 0 {
 			break
 		}

@@ -46,10 +46,9 @@ func (f *Stream) open(ctx context.Context, env *cmdutil.Env, name string) error 
 	}
 	progress := env.NewProgress("checked", 0)
 	defer progress.Clear()
-	var collector cmdutil.Collector
 	f.Stream, err = jobfile.OpenStream(cmdutil.DisplayName(name), in, func(jobs int) error {
 		progress.Add(jobs)
-		collector.Add(cmp.Or(jobs, cmdutil.CollectEvery)) // the search for duplicate IDs reports no jobs
+		cmdutil.LimitGarbage()
 		return ctx.Err()
 	})
 	if err != nil {
@@ -92,7 +91,6 @@ func (f *Stream) Close() {
 
 // eachJob reads the file once more, and calls visit for each job.
 func (f *Stream) eachJob(ctx context.Context, visit func(*core.Job)) error {
-	var collector cmdutil.Collector
 	for page, err := range f.Pages() {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return fmt.Errorf("read the jobs: %w", err)
@@ -100,7 +98,7 @@ func (f *Stream) eachJob(ctx context.Context, visit func(*core.Job)) error {
 		for i := range page.Jobs {
 			visit(&page.Jobs[i])
 		}
-		collector.Add(len(page.Jobs))
+		cmdutil.LimitGarbage()
 	}
 	return nil
 }
@@ -123,7 +121,6 @@ func (f *Stream) put(ctx context.Context, s client.Client, links *joblinks.Check
 	f.links = links
 	f.notApplied = map[string]bool{}
 	calendars := f.Calendars
-	var collector cmdutil.Collector
 	for page, err := range f.Pages() {
 		if err != nil {
 			return fmt.Errorf("read the jobs: %w", err)
@@ -136,7 +133,7 @@ func (f *Stream) put(ctx context.Context, s client.Client, links *joblinks.Check
 		o := core.PutOptions{Source: f.Source, Paused: page.Paused, Progress: page.Progress, Calendars: calendars, DryRun: dry}
 		for r, err := range s.PutAll(ctx, jobs, o) {
 			if err == nil {
-				collector.Add(1)
+				cmdutil.LimitGarbage()
 				ch, rejection := file.describe(&r, f.Len)
 				f.noteLinks(&r, ch.Kind)
 				err = report(&result{change: ch, rejection: rejection, invalidPayload: file.invalid[ch.ID]})
@@ -164,8 +161,7 @@ func (f *Stream) fileOf(page *jobfile.File) *File {
 // RemovedJobs adds to ids the stored jobs that came from this file but have been removed from it. It
 // also adds them to paused if they are paused.
 func (f *Stream) RemovedJobs(ctx context.Context, s client.JobReader, ids, paused *cmdutil.IDList, progressed func()) error {
-	var collector cmdutil.Collector
-	for job, err := range jobsFrom(ctx, s, f.Source, func() { progressed(); collector.Add(1) }) {
+	for job, err := range jobsFrom(ctx, s, f.Source, func() { progressed(); cmdutil.LimitGarbage() }) {
 		if err != nil {
 			return err
 		}
