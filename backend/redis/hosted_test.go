@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"go.uber.org/goleak"
+
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/backend/backendtest"
 	"github.com/belfry-io/belfry/core"
@@ -24,12 +26,42 @@ func startOneShard(t *testing.T) *proctest.Redis {
 	t.Helper()
 	_, bus, _ := net.SplitHostPort(proctest.QuietAddr(t))
 	r := proctest.StartRedis(t, "--cluster-enabled", "yes", "--cluster-port", bus)
+	serveAllSlots(t, r)
+	return r
+}
+
+// serveAllSlots makes a cluster node the only shard.
+func serveAllSlots(t *testing.T, r *proctest.Redis) {
+	t.Helper()
 	admin := raw(t, r)
 	if err := admin.ClusterAddSlotsRange(t.Context(), 0, slots-1).Err(); err != nil {
 		t.Fatal(err)
 	}
 	waitfor.Success(t, "the cluster serves its slots", func() error { return admin.Del(t.Context(), "any").Err() })
-	return r
+}
+
+// With the OSS Cluster API, Azure announces its nodes by IP address, but its certificate names the host.
+func TestClusterThatAnnouncesIPAddresses(t *testing.T) {
+	ca := proctest.NewAuthority(t)
+	_, bus, _ := net.SplitHostPort(proctest.QuietAddr(t))
+	r, addr := proctest.StartTLSRedis(t, ca, ca.Sign("localhost", tomorrow()), "--tls-auth-clients", "no",
+		"--cluster-enabled", "yes", "--cluster-port", bus, "--tls-cluster", "yes", "--cluster-announce-ip", "127.0.0.1")
+	serveAllSlots(t, r)
+	_, port, _ := net.SplitHostPort(addr)
+	url := "redis+cluster://localhost:" + port + "?tls=true&tls_ca=" + ca.File
+
+	others := goleak.IgnoreCurrent()
+	if _, err := tryOpen(t.Context(), url); err == nil || !strings.Contains(err.Error(), "tls_server_name=") {
+		t.Errorf("without tls_server_name: got %v, want an error that names the parameter", err)
+	}
+	waitfor.Success(t, "go-redis has stopped dialing", func() error { return goleak.Find(others) })
+
+	s, err := tryOpen(t.Context(), url+"&tls_server_name=localhost")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	apply(t, s)
 }
 
 // openRenamed opens a store whose connections are of type [renamingConn].
