@@ -15,6 +15,23 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
+// TestRelease_Levels runs the checks of version 0.5.0 that the CI tier has no time for.
+func TestRelease_Levels(t *testing.T) {
+	t.Parallel()
+	const commit = proctest.FifthRelease
+	released, current := proctest.BuildReleased(t, commit), proctest.BuildBelfry(t)
+	for name, c := range map[string]check{
+		"stored-lanes-level-1":    storeCheck(testStoredLanes).at(1).on(commit, 1, "etcd", "raft"),
+		"mixed-overrides-level-1": storeCheck(testMixedOverrides).at(1).on(commit, 1, "redis"),
+		"remote-outputs":          testRemoteOutputs(linesWithOverrides),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c(t, released, current)
+		})
+	}
+}
+
 // TestRelease_FinishUpgrade upgrades a store of version 0.4.0 while a producer of that version keeps
 // enqueuing ordered tasks, and kills the last step midway.
 func TestRelease_FinishUpgrade(t *testing.T) {

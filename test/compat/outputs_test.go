@@ -171,6 +171,8 @@ upgrade status -o json
 upgrade finish -o json
 `
 
+const linesWithOverrides = commandLines + featureLines + operationLines + laneLines + overrideLines
+
 // A client runs the lines of a script on a store of its own.
 type client struct {
 	name     string

@@ -77,6 +77,7 @@ func TestRelease_MixedRoster(t *testing.T) {
 	released, current := proctest.BuildReleased(t, proctest.FifthRelease), proctest.BuildBelfry(t)
 	for name, c := range map[string]struct{ author, joiner string }{"released": {released, current}, "current": {current, released}} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			const authors = 9
 			x := newScenario(t, redisStore(t))
 			ttl := waitfor.Limit.String() // load must not make a task run twice

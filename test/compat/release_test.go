@@ -1,7 +1,6 @@
 package compat_test
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -131,20 +130,16 @@ func laneChecksFor(commit string) map[string]check {
 // other features of version 0.5.0.
 func levelChecksFor(commit string, backends []string) map[string]check {
 	if since(commit, proctest.FifthRelease) {
-		const lines = commandLines + featureLines + operationLines + laneLines + overrideLines
-		checks := map[string]check{
-			"outputs":          testOutputs(lines),
-			"remote-outputs":   testRemoteOutputs(lines),
-			"http":             testHTTP(requests + operationRequests + laneRequests + overrideRequests),
-			"downgraded-lanes": testDowngradedLanes(""),
+		return map[string]check{ // TestRelease_Levels has more
+			"outputs":              testOutputs(linesWithOverrides),
+			"http":                 testHTTP(requests + operationRequests + laneRequests + overrideRequests),
+			"stored-lanes-level-1": storeCheck(testStoredLanes).at(1).on(commit, 1, "redis"),
+			"stored-lanes-level-2": storeCheck(testStoredLanes).at(2).on(commit, 1, backends...),
+			"mixed-lanes-level-1":  storeCheck(testMixedLanes).at(1).on(commit, 1, "redis"),
+			"mixed-lanes-level-2":  storeCheck(testMixedLanes).at(2).on(commit, 1, "redis"),
+			"mixed-overrides":      storeCheck(testMixedOverrides).at(2).on(commit, 1, "redis"),
+			"downgraded-lanes":     testDowngradedLanes(""),
 		}
-		for _, level := range []int{1, 2} {
-			suffix := fmt.Sprint("-level-", level)
-			checks["stored-lanes"+suffix] = storeCheck(testStoredLanes).at(level).on(commit, 1, backends...)
-			checks["mixed-lanes"+suffix] = storeCheck(testMixedLanes).at(level).on(commit, 1, "redis")
-			checks["mixed-overrides"+suffix] = storeCheck(testMixedOverrides).at(level).on(commit, 1, "redis")
-		}
-		return checks
 	}
 	checks := map[string]check{"parameters": testParameters, "unknown-feature": testUnknownFeature}
 	if commit == proctest.FourthRelease {

@@ -86,6 +86,8 @@ func writeOverlay(t *testing.T, root, release string, files []string) string {
 	redirect := strings.NewReplacer(
 		modulePrefix+"internal/", modulePrefix+overlayDir+"/internal/",
 		modulePrefix+"core/internal/", modulePrefix+overlayDir+"/core/internal/",
+		// This function is in the release's export_test.go, so it is not part of the API.
+		"core.PauseLikeOldClient(", "func(...any) error { return nil }(",
 	)
 	replacements := map[string]string{}
 	for _, name := range files {

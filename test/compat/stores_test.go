@@ -62,17 +62,19 @@ func raftStore(t *testing.T, pods int) store {
 // A storeCheck is a [check] that works with any backend.
 type storeCheck func(t *testing.T, s store, released, current string)
 
-// at returns a check that runs c on a store that the release has set to a level, and that both
-// versions report that level afterwards. On Raft, c must leave its only pod running.
+// at returns a check that runs c on a store at level 1 or 2. Both versions must report that level
+// afterwards, so on Raft c must leave its only pod running.
 func (c storeCheck) at(level int) storeCheck {
 	return func(t *testing.T, s store, released, current string) {
-		x, command := newScenario(t, s), map[int]string{1: "upgrade undo", 2: "upgrade finish"}[level]
-		if s.kind == "raft" { // the store is unavailable without a pod
+		x := newScenario(t, s)
+		switch {
+		case level == 2: // an empty store starts there
+		case s.kind == "raft": // the store is unavailable without a pod
 			p := startServing(t, released, s, "idle", "--queues", "none")
-			x.do(released, command)
+			x.do(released, "upgrade undo")
 			stop(p)
-		} else {
-			x.do(released, command)
+		default:
+			x.do(released, "upgrade undo")
 		}
 		c(t, s, released, current)
 		for _, bin := range []string{released, current} {
