@@ -55,10 +55,9 @@ func (req *request) noteLostResponse() {
 	}
 }
 
-// timeToConfirm returns for how much longer the job's record would confirm the lost write. It also
-// checks the wall clock, because the monotonic clock stops while the machine is suspended.
+// timeToConfirm returns for how much longer the job's record would confirm the lost write.
 func (req *request) timeToConfirm(now clock.Reading) time.Duration {
-	return req.lost.confirmable - max(now.Mono-req.began.Mono, now.Wall.Sub(req.began.Wall))
+	return req.lost.confirmable - now.Since(req.began)
 }
 
 // mayBeForgotten reports whether the record that a lost write produced may have been removed.

@@ -219,15 +219,16 @@ func (m *SessionManager) compareClocks(now clock.Reading) []error {
 	m.clocks.ceiling = allowed.High
 	m.clock.SetBounds(allowed)
 	m.medians = []medianEstimate{{*allowed, now.Mono}}
+	inUse := min(own, allowed.High) // the offset of the time that the pod uses
 
 	// Polled heartbeats give only rough bounds, so a new pod whose time could be early waits for
 	// pushed heartbeats.
-	compared = compared && min(own, allowed.High) <= bounds.Low+clock.Tolerance
+	compared = compared && inUse <= bounds.Low+clock.Tolerance
 
 	// A live pod has normally sent a heartbeat after 2.5 intervals. The pod stops waiting for the
 	// rest if their clocks, however slow, cannot put the median behind the time that it uses.
 	proven := cappedBounds(own, clocks, 0)
-	confirmed := m.reachable > m.Interval()*5/2 && min(own, allowed.High) <= proven.High
+	confirmed := m.reachable > m.Interval()*5/2 && inUse <= proven.High
 
 	// Silent pods no longer count after one TTL. A store that is too slow for any heartbeat to get
 	// an upper bound then blocks only a pod whose clock is far ahead.

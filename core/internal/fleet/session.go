@@ -343,7 +343,7 @@ func (m *SessionManager) trusted(now clock.Reading) bool {
 
 func (m *SessionManager) trustedLocked(now clock.Reading) bool {
 	trust := m.ttl - m.ttl/SessionMargin
-	if now.Mono-m.sent.Mono >= trust || now.Wall.Sub(m.sent.Wall) >= trust {
+	if now.Since(m.sent) >= trust {
 		m.lapsed = true // permanent, because cancelled runs and locks cannot be resumed
 	}
 	return m.session.ID != "" && !m.lapsed
@@ -374,7 +374,7 @@ func (m *SessionManager) TrustRemaining(now clock.Reading) time.Duration {
 		return math.MaxInt64 // there is no session that could lapse
 	}
 	trust := m.ttl - m.ttl/SessionMargin
-	return trust - max(now.Mono-m.sent.Mono, now.Wall.Sub(m.sent.Wall))
+	return trust - now.Since(m.sent)
 }
 
 // lose abandons the current session and notifies the pod.

@@ -93,12 +93,6 @@ type knownSettings struct {
 	sent clock.Reading // time of the request
 }
 
-// youngerThan reports whether both clocks put the request less than age before now. The monotonic
-// clock alone is not enough, because it stops while the machine is suspended.
-func (k *knownSettings) youngerThan(age time.Duration, now clock.Reading) bool {
-	return now.Mono-k.sent.Mono < age && now.Wall.Sub(k.sent.Wall) < age
-}
-
 // These times bound how long a client can act on an outdated move.
 const (
 	MoveRecheck = 500 * time.Millisecond // how long a client uses a knownSettings
@@ -123,7 +117,7 @@ func (c *Client) MoveWithin(ctx context.Context, age time.Duration) (*meta.Move,
 // SettingsWithin returns the store's metadata as it was at most age ago.
 func (c *Client) SettingsWithin(ctx context.Context, age time.Duration) (meta.Settings, error) {
 	sent := c.Clock.Now()
-	if k := c.move.Load(); k != nil && k.youngerThan(age, sent) {
+	if k := c.move.Load(); k != nil && sent.Since(k.sent) < age {
 		return k.Settings, nil
 	}
 	rec, err := c.Get(ctx, keyspace.MetaKey)
