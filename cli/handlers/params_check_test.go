@@ -50,7 +50,7 @@ func TestNoLauncherHidesAnEvaluator(t *testing.T) {
 	prefixes := []string{
 		"flock /l", "flock -n /l", "flock -xn /l", "flock --nonbl /l", "flock -n 9", "flock -w 5 /l", "flock -n -E 0 /l", "timeout --foreground 60", "timeout -v 60",
 		"timeout -k 5 60", "sudo -n", "sudo -u app", "sudo -iu app", "nice -n 5", "ionice -c 3 --", "chroot --skip-chdir /r", "chrt -f 1", "taskset -c 0",
-		"uv -q run --", "env -i A=1", "runuser -u app --", "nohup unlisted",
+		"uv -q run --", "env -i A=1", "runuser -u app --", "nohup unlisted", "chronic", "chronic -e", "sshpass -e", "sshpass -f pw",
 	}
 	commands := []string{
 		"ssh host send $TEXT", "/tmp/tools/ssh host send $TEXT", "ssh -t host $TEXT", "sh -c $TEXT", "bash -o pipefail -c $TEXT", "psql app -c $TEXT",
@@ -88,6 +88,11 @@ func TestCommandsWithEachClass(t *testing.T) {
 		"ssh -i key host sudo -u app send $WORD": true, "ssh $CHOICE send $WORD": true, "flock -n /l ssh host $CHOICE": true,
 		"sudo -iu app /opt/job $WORD": true, "flock -n /l docker run app send $WORD": true, "flock -n /l timeout 60 rsync -a src $WORD": true,
 		"find /data -mtime $INT": true, "timeout 60 backup mysql $WORD": true,
+
+		"chronic job $TEXT": true, "chronic -e job $TEXT": true, "cronic rsync -a src $WORD": true, "sshpass -e ssh host send $WORD": true,
+		"sshpass -f pw ssh $WORD send": true, "sshpass -f pw scp a $WORD": true, "chronic python3 -u a.py $TEXT": true,
+		"chronic java -cp a.jar Main $TEXT": true, "chronic nice -n19 /opt/job $TEXT": true,
+		"chronic $WORD": false, "nice chronic python3 -c $TEXT": false, "timeout 60 chronic flock /l -c $TEXT": false,
 
 		// A restricted value can still name a program or a host.
 		"$WORD a": false, "$CHOICE a": false, "sh -c $WORD": false, "sudo -u app $WORD": false, "python3 -m $WORD": false, "ssh $WORD send": false,

@@ -62,6 +62,9 @@ func (c commandCheck) check(command []word) *mistake {
 		return mayRun(program.text, value, "start its arguments with the script file, -m MODULE or -jar FILE, or "+useScriptFile)
 	case program.is(launchers, launchersWithOperand):
 		return c.checkLauncher(program, args)
+	case program.is(lenientLaunchers) && value.hasValue():
+		c.doubtful = true
+		return c.checkLauncher(program, args)
 	case program.is(remoteShells) && value.may > paramclass.Fixed:
 		return c.checkRemoteShell(program, args)
 	case program.is(remoteShells, evaluators, inputEvaluators):

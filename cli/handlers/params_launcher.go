@@ -17,7 +17,7 @@ import (
 var (
 	// A flag certainly has no separate argument. An omission only makes the check ask for "--".
 	flags = regexp.MustCompile(`^(flock (-[nsxeo]+|--nonblock|--nb)|timeout --(foreground|preserve-status)|sudo -[nEH]+|` +
-		`ionice -[cn][0-9]|taskset -c|uv -q|stdbuf -[ioe][L0]|ssh -[46AaCfnqTtvXx]+)$`)
+		`ionice -[cn][0-9]|taskset -c|uv -q|chronic -[ev]+|stdbuf -[ioe][L0]|ssh -[46AaCfnqTtvXx]+)$`)
 
 	// A shell option makes the launcher interpret the command.
 	shellOptions = regexp.MustCompile(`^(sudo (-[ABbEHknPS]*[is][ABbEHknPS]*([ug].*)?|--sh.*|--lo.*)|env (-[iv]*S.*|--sp.*))$`)

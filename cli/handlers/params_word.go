@@ -76,6 +76,10 @@ var (
 		`busybox|tini|dumb-init|nsenter|unshare|strace|systemd-run)$`)
 	launchersWithOperand = regexp.MustCompile(`^(timeout|flock|chroot|taskset|chrt|gosu|su-exec|uv|poetry|pipenv|bundle|npm)$`)
 
+	// A lenient launcher's command is checked as doubtful, because stored jobs may rely on passing it
+	// restricted values for an evaluator.
+	lenientLaunchers = regexp.MustCompile(`^(chronic|cronic|sshpass)$`)
+
 	// An evaluator can take code, a program or a host in many positions, and some also from standard input.
 	evaluators      = regexp.MustCompile(`^(trap|watch|find|make|npx|uvx|[gmn]?awk|sed|scp|rsync|curl|wget|nc|ncat|socat|.*\.bat|.*\.cmd)$`)
 	inputEvaluators = regexp.MustCompile(`^(su|xargs|parallel|deno|bun|psql|mysql|mariadb|sqlite|mongosh|redis-cli|` +
