@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -129,6 +130,8 @@ func TestScriptErrorsNameTheLineAndVariable(t *testing.T) {
 		`echo "$TEXT" | flock -n /l psql app`:             "the parameter in $BELFRY_PARAM_TEXT is the input of a program",
 		`flock -n /l timeout 60 sh -c "echo $TEXT"`:       "sh could take the parameter in $BELFRY_PARAM_TEXT for code",
 		`echo "$((WORD + 1))"`:                            "arithmetic evaluates the parameter in $BELFRY_PARAM_WORD",
+		`f() { local -r c="$WORD"; }`: "local with an option or a computed name could evaluate the parameter in $c; write NAME=",
+		`echo "${url[$WORD]}"`: "arithmetic evaluates the parameter in $BELFRY_PARAM_WORD, which can run commands; give the parameter the type integer or choice",
 		`PATH=$WORD send`:                                 "PATH, which can load code, gets the parameter in $BELFRY_PARAM_WORD",
 		`: "${p:=$WORD}"; "$p"`:                           "a parameter would choose the program through $p",
 		`$WORD a`:                                         "a parameter would choose the program through $BELFRY_PARAM_WORD",
@@ -137,6 +140,29 @@ func TestScriptErrorsNameTheLineAndVariable(t *testing.T) {
 		err := checkWithClasses(scriptPayload("set -e\n"+script), paramsOfEachClass())
 		if !strings.Contains(fmt.Sprint(err), "in line 2 of the script, "+want) {
 			t.Errorf("%s: got %v", script, err)
+		}
+	}
+}
+
+func TestSuggestedPatternsWork(t *testing.T) {
+	t.Parallel()
+	for script, values := range map[string]map[string]bool{
+		`send $TEXT`: {"web-1.eu": true, "a b": false},
+		`for host in ${TEXT//,/ }; do send "$host"; done`: {"web-1": true, "web-1 web-2": true, "web-1, web-2,db": true, "a -o": false, "a,-o": false, "a *": false},
+	} {
+		err := checkWithClasses(scriptPayload(script), []core.Param{{Name: "text"}})
+		suggestion := regexp.MustCompile(`a pattern such as "(.*)"`).FindStringSubmatch(fmt.Sprint(err)) // YAML needs the quotes
+		if suggestion == nil {
+			t.Fatalf("%s: got %v", script, err)
+		}
+		pattern := suggestion[1]
+		if err := checkWithClasses(scriptPayload(script), []core.Param{{Name: "text", Pattern: pattern}}); err != nil {
+			t.Errorf("%s with %s: %v", script, pattern, err)
+		}
+		for value, want := range values {
+			if got := regexp.MustCompile("^(?:" + pattern + ")$").MatchString(value); got != want {
+				t.Errorf("%s matches %q: got %v", pattern, value, got)
+			}
 		}
 	}
 }

@@ -16,7 +16,7 @@ type mistake struct{ problem, remedy string }
 
 const (
 	useScriptFile = `run your own script file, which reads "$` + paramVariable + `NAME"`
-	restrictIt    = "restrict the parameter with a pattern such as " + paramclass.ExamplePattern
+	restrictIt    = `restrict the parameter with a pattern such as "` + paramclass.ExamplePattern + `"`
 )
 
 func mayRun(program string, value word, remedy string) *mistake {

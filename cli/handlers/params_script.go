@@ -84,9 +84,15 @@ func (c *scriptCheck) checkAll(file *syntax.File) *mistake {
 func (c *scriptCheck) check(node syntax.Node) (syntax.Node, *mistake) {
 	for _, arithmetic := range arithmeticOf(node) {
 		if variable := c.evaluatedVariable(arithmetic); variable != "" { // bash runs the commands in an array index
+			if declaration, ok := node.(*syntax.DeclClause); ok {
+				return node, &mistake{
+					declaration.Variant.Value + " with an option or a computed name could evaluate the parameter in " + variable,
+					`write NAME="VALUE" with a fixed name, and without options`,
+				}
+			}
 			return node, &mistake{
 				"arithmetic evaluates the parameter in " + variable + ", which can run commands",
-				"give the parameter the type integer, or use expr or a test in single brackets",
+				"give the parameter the type integer or choice, or use expr or a test in single brackets",
 			}
 		}
 	}
@@ -207,29 +213,32 @@ func (c *scriptCheck) checkCall(call *syntax.CallExpr) (syntax.Node, *mistake) {
 	}
 	for _, arg := range call.Args {
 		if part := c.unquoted(arg.Parts, func(t taint) bool { return !t.may.Restricted() }); part != nil {
-			return part, c.splits(part)
+			return part, c.splits(part, "put it in double quotes, or "+restrictIt)
 		}
 	}
 	return nil, nil
 }
+
+// listPattern admits names that are separated by spaces or commas, none of which is an option.
+const listPattern = paramclass.ExamplePattern + "([ ,]+" + paramclass.ExamplePattern + ")*"
 
 // checkList checks the words of a loop or an array. Splitting is their purpose, so it is a mistake only
 // if a value can then become an option or a file name pattern.
 func (c *scriptCheck) checkList(items ...*syntax.Word) (syntax.Node, *mistake) {
 	for _, item := range items {
 		if part := c.unquoted(item.Parts, func(t taint) bool { return t.copied == paramclass.Text }); part != nil {
-			return part, c.splits(part)
+			return part, c.splits(part, `put it in double quotes if it is one item, or give a list a pattern such as "`+listPattern+`"`)
 		}
 	}
 	return nil, nil
 }
 
-func (c *scriptCheck) splits(part syntax.WordPart) *mistake {
+func (c *scriptCheck) splits(part syntax.WordPart, remedy string) *mistake {
 	variable := c.variableIn(part)
 	if _, direct := part.(*syntax.ParamExp); !direct {
 		variable = "the substitution with " + variable
 	}
-	return &mistake{variable + " has no quotes, so a parameter's value could become several arguments", "put it in double quotes, or " + restrictIt}
+	return &mistake{variable + " has no quotes, so a parameter's value could become several arguments", remedy}
 }
 
 // unquoted returns the first expansion outside double quotes whose taint is unsafe, or nil.

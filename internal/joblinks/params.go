@@ -17,7 +17,7 @@ func CheckParams(job *core.Job) Findings {
 	for i := range job.Params {
 		if p := &job.Params[i]; p.Type != core.ParamChoice && !paramclass.Of(p).Restricted() { // the author has written each choice
 			found.UnrestrictedParams = append(found.UnrestrictedParams, UnrestrictedParam{
-				Job: job.ID, Param: p.Name, Remedy: "give it a pattern such as " + paramclass.ExamplePattern + ", or another type",
+				Job: job.ID, Param: p.Name, Remedy: `give it a pattern such as "` + paramclass.ExamplePattern + `", or another type`,
 			})
 		}
 	}
