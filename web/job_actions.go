@@ -2,12 +2,14 @@ package web
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // A pauseBody is the optional request body for pausing a job.
@@ -83,6 +85,11 @@ func (a *runResponse) location() (int, string) {
 func (q *request) run() (any, error) {
 	var in runBody
 	if err := q.decode(&in); err != nil {
+		// An unknown field is probably a job's parameter, without which the run would use the default.
+		var field *core.FieldError
+		if errors.As(err, &field) && field.Error() == strictjson.UnknownField(field.Field).Error() {
+			field.Remedy = paramsAdvice
+		}
 		return nil, err
 	}
 	t, err := q.startRun(&in)

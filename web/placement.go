@@ -13,7 +13,10 @@ import (
 	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
 
-const dryRunParameter = "dry_run"
+const (
+	dryRunParameter = "dry_run"
+	paramsAdvice    = `send a job's parameters in the JSON body, as {"params": {"NAME": "VALUE"}}`
+)
 
 // checkPlacement rejects a change that has a body field in its query, a query parameter in its body, or
 // an unsupported dry_run. Ignoring such a parameter would make a different change than the client asked
@@ -63,7 +66,7 @@ func (r *route) queryParameters() []string {
 func (r *route) inputAdvice() string {
 	switch query, body := r.queryParameters(), bodyFields(r.in); {
 	case slices.Contains(body, "params"):
-		return `send a job's parameters in the JSON body, as {"params": {"NAME": "VALUE"}}`
+		return paramsAdvice
 	case len(query) > 0:
 		return "use only these query parameters: " + strings.Join(query, ", ")
 	case len(body) > 0:

@@ -25,6 +25,7 @@ func TestMisplacedParametersChangeNothing(t *testing.T) {
 			{"DELETE", "/jobs/a?dry_run=true", "", "has no dry run"},
 			{"DELETE", "/jobs/a", `{"dry_run": true}`, "has no dry run"},
 			{"POST", "/jobs/a/runs?customer=C-7", "", "send a job's parameters in the JSON body"},
+			{"POST", "/jobs/a/runs", `{"customer": "C-7"}`, "send a job's parameters in the JSON body"},
 			{"POST", "/jobs/a/runs?customer=C-7;C-8", "", "the query string is invalid"},
 			{"PUT", "/jobs/a/pause?for=1h", "", "fields of the JSON body: reason, until"},
 			{"POST", "/task-changes?customer=C-7", `{}`, "has no such parameter"},
