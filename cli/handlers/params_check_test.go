@@ -119,6 +119,7 @@ func TestScriptErrorsNameTheLineAndVariable(t *testing.T) {
 		`read -r x <<<"$TEXT"; for w in $x; do :; done`:   "$x has no quotes",
 		`name="URL_$TEXT"; echo "${!name}"`:               "the parameter in $name names a variable",
 		`echo "${!WORD}"`:                                 "the parameter in $BELFRY_PARAM_WORD names a variable",
+		`name="$WORD"; echo "${!name}"`:                   "the parameter in $name names a variable",
 		`printf -v "$TEXT" a`:                             "the parameter in $BELFRY_PARAM_TEXT names a variable",
 		`read -r "$TEXT"`:                                 "the parameter in $BELFRY_PARAM_TEXT names a variable",
 		`[ -v "$TEXT" ]`:                                  "the parameter in $BELFRY_PARAM_TEXT names a variable",
@@ -189,6 +190,8 @@ func TestSafeScriptsKeepValuesAsData(t *testing.T) {
 		"text": "a[$(touch ran)]; touch ran; --output=ran", "word": "touch", "list": "C-1 C-2", "int": "2", "choice": "eu",
 	})
 	for _, script := range []string{
+		`name="${WORD}_URL"; echo "${!name}"`,
+		`name="${WORD}_URL"; echo "${!name}"`,
 		`URL_eu=a; name="URL_$CHOICE"; echo "${!name}"; name="URL_$WORD"; echo "${!name}" "${!CHOICE}"`,
 		`a=("$TEXT"); echo "${!a[@]}"`,
 		`: "${who:=$TEXT}"; echo "$who"`,

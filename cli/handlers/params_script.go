@@ -272,10 +272,9 @@ func (c *scriptCheck) checkExpansion(e *syntax.ParamExp) *mistake {
 	if class == paramclass.Text && e.Exp != nil && e.Exp.Op == syntax.OtherParamOps && e.Exp.Word != nil && e.Exp.Word.Lit() == "P" {
 		return &mistake{"the parameter in $" + name + " is expanded as a prompt, which can run commands", `remove "@P"`}
 	}
-	// Even a restricted value could select a secret, unless the name has a fixed start.
-	source := c.constants[name].source
-	hasPrefix := source != "" && !strings.HasPrefix(source, valueMark)
-	if isIndirect(e) && (class == paramclass.Text || class > paramclass.Fixed && !hasPrefix) {
+	// Even a restricted value could select a secret, unless a part of the name is fixed.
+	hasFixedPart := c.constants[name].text != ""
+	if isIndirect(e) && (class == paramclass.Text || class > paramclass.Fixed && !hasFixedPart) {
 		return namesVariable("$" + name)
 	}
 	return nil
