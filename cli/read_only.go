@@ -8,10 +8,11 @@ import (
 	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
-// readCommands returns the commands that open a backend only to read it.
+// readCommands returns the commands that open a backend only to read it. The one write that
+// remains is that of "task wait", which ends a task that has missed its deadline.
 func readCommands() []string {
 	return []string{
-		"job get", "job list", "job logs", "job export", "job history", "task list", "queues", "groups", "runs", "why",
+		"job get", "job list", "job logs", "job export", "job history", "task list", "task wait", "queues", "groups", "runs", "why",
 		"pods", "locks", "doctor", "audit", "archive list", "maintenance status", "token list", "upgrade status",
 		"backup", "calendar list", "calendar get", "raft members", "raft leader", "raft verify", "raft snapshot",
 	}

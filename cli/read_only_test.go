@@ -29,7 +29,7 @@ func readLines(dir, other string) []string {
 		"queues", "groups", "runs", "runs bell", "why bell", "pods", "locks", "doctor", "doctor --all", "audit", "archive list",
 		"maintenance status", "token list", "upgrade status", "calendar list", "calendar get days", "backup " + filepath.Join(dir, "backup"),
 		"raft members", "raft leader", "raft verify", "raft snapshot " + filepath.Join(dir, "snapshot"),
-		completeCommand + " job get b",
+		"task wait log~absent", completeCommand + " job get b",
 
 		"job add new --every 1h --handler log --dry-run", "job update bell --timeout 1m --dry-run",
 		"job delete --prefix b --dry-run", "job pause --prefix b --dry-run", "job resume --prefix b --dry-run",
@@ -47,8 +47,7 @@ func TestEveryReadCommandIsTested(t *testing.T) {
 	needNoBackend := []string{"job check", "raft recover", "analyze", "next", "import", "health", "completion", "man", "version"}
 	write := []string{
 		"demo", "pod", "serve", "bench", "bench-host", "adopt", "notify test", "job run", "job cancel", "job rollback",
-		"job skip", "job unskip", "task reschedule",
-		"task enqueue", "task wait", // a wait records the outcome of a task that has missed its deadline
+		"job skip", "job unskip", "task enqueue", "task reschedule",
 		"queues set", "queues clear", "groups set", "groups clear", "archive forget", "calendar delete",
 		"maintenance hold", "maintenance resume", "maintenance cordon", "maintenance uncordon",
 		"token create", "token revoke", "upgrade finish", "upgrade undo", "raft transfer", "raft remove",

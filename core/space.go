@@ -5,6 +5,8 @@ import (
 	"fmt"
 )
 
+const mebibyte = 1 << 20
+
 // A SpaceReporter is a Store that can report how full it is. Pods use the report to warn before the
 // store is full.
 type SpaceReporter interface {

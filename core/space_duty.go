@@ -30,7 +30,7 @@ func (h *podHost) checkSpace(ctx context.Context) time.Duration {
 	if err != nil || !space.Low { // other calls report an unreachable store
 		return duty.AfterInterval
 	}
-	usage := fmt.Errorf("the store uses %d MiB of %d MiB", space.Used>>20, space.Limit>>20)
+	usage := fmt.Errorf("the store uses %.0f MiB of %.0f MiB", float64(space.Used)/mebibyte, float64(space.Limit)/mebibyte)
 	h.notifier.emit(Event{Kind: EventSpace, Time: h.scheduler.clock.StoreTime().Time(), Err: usage})
 	return spaceWarningInterval
 }

@@ -46,7 +46,6 @@ func expansionOf(recs []Record, cost SpaceCost) (bytes int64) {
 }
 
 func requireRoom(space Space, needed int64) error {
-	const mebibyte = 1 << 20
 	free := max(0, space.Limit-space.Used)
 	if needed <= free {
 		return nil

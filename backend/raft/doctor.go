@@ -165,7 +165,7 @@ func checkMember(m *Member, own *Status) []core.Finding {
 		found.add(false, memberLabel(m), "check the pod's log for the reason why no snapshot was taken",
 			"the Raft log has grown by %s since the last snapshot, although a snapshot is due after %s; this fills the disk and slows restarts", mebibytes(own.LogSize), mebibytes(own.LogLimit))
 	}
-	const freeSpace = "free up disk space; a member exits when its disk is full"
+	const freeSpace = "enlarge the volume, or free up disk space outside the data directory; a member exits when its disk is full"
 	switch {
 	case own.DiskSize == 0: // disk size is unknown
 	case diskTooFull(own):

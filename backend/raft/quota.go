@@ -20,7 +20,7 @@ const (
 
 	quotaWarningInterval = 10 * time.Minute
 
-	remedyFull = "run or delete tasks, shorten their retention, or give the Raft members more memory and disk space, and raise memory_quota if it is set"
+	remedyFull = "run or delete tasks, shorten their retention, or give the Raft members more memory and free disk space, and raise memory_quota if it is set"
 )
 
 func reserveOf(quota int64) int64 { return quota / 100 * reservePercent }
@@ -86,7 +86,7 @@ func (n *node) refreshQuota() {
 	// Pods also warn, but a burst can fill the store between two of their checks.
 	if used := n.fsm.Size(); memorySpace(used, quota).Low && time.Since(n.quota.warned) >= quotaWarningInterval {
 		n.quota.warned = time.Now()
-		n.log.Warn("the store is close to its quota, at which it refuses new jobs and tasks; "+remedyFull,
+		n.log.Warn("the store is near or above its quota, at which it refuses new jobs and tasks; "+remedyFull,
 			slog.String("used", mebibytes(used)), slog.String("quota", mebibytes(quota)))
 	}
 }

@@ -16,11 +16,11 @@ import (
 const (
 	remedyReplace = "keep the data directory, because it may hold the only copy of the data. " +
 		"If the other members have a leader, move the directory aside and restart the pod, which then joins as a new member. " +
-		"If no other member is left, run \"belfry raft recover NEW_DIR --addr HOST:PORT --snapshot FILE\", " +
-		"where FILE is the newest intact " + snapshotsName + "/*/state.bin of the old directory or a saved snapshot, or restore a backup"
+		"If no other member is left, restore a backup, or run \"belfry raft recover NEW_DIR --addr HOST:PORT --snapshot FILE\". " +
+		"FILE is a saved snapshot, or the newest " + snapshotsName + "/*/state.bin if the old directory has one. Either way, later writes are lost"
 
 	remedyDiskFull = "the data in the directory is intact, so delete nothing from it. " +
-		"Free up other space on the volume, enlarge the volume, or move the directory to a larger one, and restart the pod. " +
+		"Free up other space, enlarge the volume or move the directory until there is room for four times its size, and restart the pod. " +
 		"Then delete tasks if the store is full, and lower memory_quota if it is set"
 )
 
