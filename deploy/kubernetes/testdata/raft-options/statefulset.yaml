@@ -70,6 +70,7 @@ spec:
                 cron-2.cron.$(RAFT_NAMESPACE).svc:7000?\
                 advertise=$(POD_NAME).cron.$(RAFT_NAMESPACE).svc:7000&\
                 second_secret_file=/run/secrets/belfry/second-secret&\
+                memory_quota=200MB&\
                 dir=/var/lib/belfry/raft&secret_file=/run/secrets/belfry/secret&leave=false"
             - {name: BELFRY_HTTP_TOKEN, valueFrom: {secretKeyRef: {name: "credentials", key: "admin"}}}
             - {name: BELFRY_HTTP_READ_TOKEN, valueFrom: {secretKeyRef: {name: "credentials", key: "viewer"}}}
