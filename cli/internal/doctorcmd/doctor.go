@@ -49,7 +49,7 @@ is unreachable.
 // A diagnosis is the output of "belfry doctor".
 type diagnosis struct {
 	Backend   string    `json:"backend"` // URL with secrets redacted
-	Epoch     string    `json:"epoch,omitempty"`
+	Epoch     string    `json:"epoch"`   // empty until the store has had its first pod or write
 	Server    string    `json:"server,omitempty"`
 	Time      time.Time `json:"time,omitzero"` // current time on the backend's clock
 	RoundTrip string    `json:"round_trip,omitempty"`
