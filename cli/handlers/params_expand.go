@@ -31,10 +31,12 @@ func (c *scriptCheck) followDefinition(node syntax.Node) {
 func (c *scriptCheck) wordsOf(call *syntax.CallExpr) (command []word) {
 	for _, arg := range call.Args {
 		whole := c.wordOf(arg.Parts)
-		if whole.taint = c.taintOf(arg); whole.hasValue() {
+		whole.taint = c.taintOf(arg)
+		if whole.hasValue() {
 			whole.variable = c.variableIn(arg)
 		}
-		if _, unquoted := arg.Parts[0].(*syntax.ParamExp); !unquoted || whole.hasValue() || whole.unknown {
+		_, unquoted := arg.Parts[0].(*syntax.ParamExp)
+		if !unquoted || whole.hasValue() || whole.unknown {
 			command = append(command, whole)
 			continue
 		}

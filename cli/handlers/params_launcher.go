@@ -35,7 +35,8 @@ func mayTakeArgument(w word) bool {
 const maxLaunchers = 10
 
 func (c commandCheck) checkLauncher(launcher word, args []word) *mistake {
-	if c.launchers++; c.launchers > maxLaunchers {
+	c.launchers++
+	if c.launchers > maxLaunchers {
 		return &mistake{fmt.Sprintf("the command nests more than %d launchers", maxLaunchers), useScriptFile}
 	}
 	inner, value := c.launched(launcher, args), widest(args)
@@ -144,7 +145,8 @@ func isLockFile(launcher word, args []word) bool {
 	last := len(args) - 1
 	for i, arg := range args[:last] {
 		isNumber := !arg.unknown && strings.Trim(arg.text, "0123456789.") == ""
-		if ofOption := i > 0 && isNumber && mayTakeArgument(args[i-1]) && !isFlag(launcher, args[i-1]); !ofOption && !arg.isOption() {
+		ofOption := i > 0 && isNumber && mayTakeArgument(args[i-1]) && !isFlag(launcher, args[i-1])
+		if !ofOption && !arg.isOption() {
 			return false
 		}
 	}

@@ -194,7 +194,9 @@ func (c *scriptCheck) readerIn(statement *syntax.Stmt, class paramclass.Class) *
 		if !ok {
 			continue
 		}
-		if unsafe, found := c.readers[nameOf(call)]; found && class >= unsafe || c.commands.runsInput(c.wordsOf(call), class) {
+		unsafe, isReader := c.readers[nameOf(call)]
+		functionRunsInput := isReader && class >= unsafe
+		if functionRunsInput || c.commands.runsInput(c.wordsOf(call), class) {
 			return call
 		}
 	}

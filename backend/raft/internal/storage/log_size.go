@@ -156,15 +156,17 @@ func (t *logSizeTracker) nextStored(index uint64) uint64 {
 func (t *logSizeTracker) snapshotDue() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.bytesSinceSnapshot > max(t.scaled(t.threshold), t.snapshotSize)
+	return t.bytesSinceSnapshot > t.thresholdLocked()
 }
 
 // currentThreshold returns the log growth in bytes that triggers the next snapshot.
 func (t *logSizeTracker) currentThreshold() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return max(t.scaled(t.threshold), t.snapshotSize)
+	return t.thresholdLocked()
 }
+
+func (t *logSizeTracker) thresholdLocked() int64 { return max(t.scaled(t.threshold), t.snapshotSize) }
 
 // sinceSnapshot returns the number of bytes logged since the last snapshot.
 func (t *logSizeTracker) sinceSnapshot() int64 {
