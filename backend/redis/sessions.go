@@ -18,7 +18,8 @@ import (
 // failover could expire a session before its TTL had really elapsed.
 var _ core.Locker = (*core.RecordLocker)(nil)
 
-// OpenSession implements [core.Locker].
+// OpenSession implements [core.Locker]. Only a pod opens a session, so this client's reads maintain
+// the group index from then on.
 func (s *Store) OpenSession(ctx context.Context, session core.Session) (core.Session, error) {
 	s.groups.isPod.Store(true)
 	return s.RecordLocker.OpenSession(ctx, session)

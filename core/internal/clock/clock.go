@@ -41,8 +41,8 @@ type Reading struct {
 // Skew returns the wall clock minus the store's time.
 func (r *Reading) Skew() Micros { return FromTime(r.Wall) - r.Store }
 
-// Since returns the time that has passed since an earlier reading, by the clock that shows more. The
-// monotonic clock alone is not enough, because it stops while the machine is suspended.
+// Since returns the time that has passed since an earlier reading, by the clock that has advanced further.
+// The monotonic clock alone is not enough, because it stops while the machine is suspended.
 func (r *Reading) Since(earlier Reading) time.Duration {
 	return max(r.Mono-earlier.Mono, r.Wall.Sub(earlier.Wall))
 }

@@ -20,7 +20,7 @@ const (
 		"FILE is a saved snapshot, or the newest " + snapshotsName + "/*/state.bin if the old directory has one. Either way, later writes are lost"
 
 	remedyDiskFull = "the data in the directory is intact, so delete nothing from it. " +
-		"Free up other space, enlarge the volume or move the directory until there is room for four times its size, and restart the pod. " +
+		"The directory needs room for four times its size: free up other space, enlarge the volume or move the directory, and restart the pod. " +
 		"Then delete tasks if the store is full, and lower memory_quota if it is set"
 )
 
