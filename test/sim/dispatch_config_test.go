@@ -35,7 +35,7 @@ var dispatchFeatures = map[string]int{
 }
 
 // separateFeatures are drawn separately, so that the seeds of TestDispatchCases do not depend on them.
-var separateFeatures = map[string]int{"group-overrides": 35, "group-holds": 30, "queue-rates": 35, "roster": 50, "topics": 25}
+var separateFeatures = map[string]int{"group-overrides": 35, "group-holds": 30, "queue-rates": 35, "roster": 50, "topics": 25, "varied-jobs": 30}
 
 const (
 	dispatchTTL    = 5 * time.Second
@@ -47,15 +47,16 @@ const (
 
 // A dispatchConfig is the part of a simulation that is drawn before it starts.
 type dispatchConfig struct {
-	seed       uint64
-	on         map[string]bool // by feature
-	oneWay     time.Duration
-	replicaLag time.Duration
-	interval   time.Duration // mean time between the operations of one client
-	jobTime    time.Duration // duration of a run of a recurring job
-	failEvery  int           // one in this many tasks has failing attempts
-	groups     int           // number of ordered groups
-	pods       []podConfig
+	seed          uint64
+	with, without string          // see the flags
+	on            map[string]bool // by feature
+	oneWay        time.Duration
+	replicaLag    time.Duration
+	interval      time.Duration // mean time between the operations of one client
+	jobTime       time.Duration // duration of a run of a job in a burst
+	failEvery     int           // one in this many tasks has failing attempts
+	groups        int           // number of ordered groups
+	pods          []podConfig
 }
 
 type podConfig struct {
@@ -67,18 +68,24 @@ type podConfig struct {
 
 func drawDispatchConfig(t *testing.T, seed uint64) *dispatchConfig {
 	t.Helper()
-	with, without := strings.Split(*withFeatures, ","), strings.Split(*withoutFeatures, ",")
+	return drawWithFeatures(t, seed, *withFeatures, *withoutFeatures)
+}
+
+// drawWithFeatures draws a configuration. The lists have the format of the flags -with and -without.
+func drawWithFeatures(t *testing.T, seed uint64, withList, withoutList string) *dispatchConfig {
+	t.Helper()
+	with, without := strings.Split(withList, ","), strings.Split(withoutList, ",")
 	for _, name := range slices.Concat(with, without) {
 		if name != "" && name != "all" && dispatchFeatures[name]+separateFeatures[name] == 0 {
 			t.Fatalf("unknown feature %q; see dispatchFeatures", name)
 		}
 	}
 	r := rand.New(rand.NewPCG(seed, 3))
-	c := &dispatchConfig{seed: seed, on: map[string]bool{}}
+	c := &dispatchConfig{seed: seed, with: withList, without: withoutList, on: map[string]bool{}}
 	draw := func(r *rand.Rand, features map[string]int) {
 		for _, name := range slices.Sorted(maps.Keys(features)) {
 			drawn := r.IntN(100) < features[name]
-			if drawn && !slices.Contains(without, name) && *withoutFeatures != "all" || slices.Contains(with, name) {
+			if drawn && !slices.Contains(without, name) && withoutList != "all" || slices.Contains(with, name) {
 				c.on[name] = true
 			}
 		}
@@ -153,7 +160,7 @@ func (c *dispatchConfig) String() string {
 		fmt.Fprintf(&b, "%+v\n", p)
 	}
 	fmt.Fprintf(&b, "again: go test -C test -tags belfrysim ./sim -run Dispatch -seeds=1 -from=%d -dur=%v -with=%s -without=%s",
-		c.seed, *dur, *withFeatures, *withoutFeatures)
+		c.seed, *dur, c.with, c.without)
 	return b.String()
 }
 

@@ -78,6 +78,9 @@ func (d *dispatchSim) crash(pods ...*modelPod) {
 			t.mayRepeat = true
 		}
 	}
+	for _, j := range d.jobs {
+		j.excuseUntil(time.Now().Add(maxClaimLead + d.clockError()))
+	}
 	d.disturb(2 * dispatchTTL) // a new pod must itself observe the dead session for a TTL
 }
 

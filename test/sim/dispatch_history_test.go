@@ -20,6 +20,8 @@ type dispatchHistory struct {
 	lines    []historyLine
 	reported map[string]bool // by check
 	ended    bool
+
+	onViolation func(check, report string)
 }
 
 type historyLine struct {
@@ -40,7 +42,7 @@ func (h *dispatchHistory) violate(check string, task *modelTask, format string, 
 	h.report(check, task.lane, fmt.Sprintf("%s of %s %s", task.ID, task.lane.name, fmt.Sprintf(format, args...)))
 }
 
-// report prints the first violation of each check. It adds the latest history of the lane and the
+// report reports the first violation of each check. It adds the latest history of the lane and the
 // cluster, and all history of the tasks that the text names. The simulation continues, so that one
 // fault does not hide another.
 func (h *dispatchHistory) report(check string, lane *modelLane, text string) {
@@ -63,5 +65,5 @@ func (h *dispatchHistory) report(check string, lane *modelLane, text string) {
 		}
 	}
 	slices.Reverse(lines)
-	h.t.Errorf("violation of %s at %s: %s\n%s", check, h.stamp(time.Now()), text, strings.Join(lines, "\n"))
+	h.onViolation(check, fmt.Sprintf("violation of %s at %s: %s\n%s", check, h.stamp(time.Now()), text, strings.Join(lines, "\n")))
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// After a task has missed a group slot, its pod keeps the next worker or slot for it (R40). The model
+// After a run has missed a group slot, its pod keeps the next worker or slot for it (R40). The model
 // infers a miss from the calls of the handlers.
 
 // slotReservation is how long a slot waits for a worker before its task has missed it.
@@ -43,6 +43,19 @@ func (m *dispatchModel) mayKeepAfterMiss(l *modelLane, p *modelPod, now time.Tim
 	}
 	keptWorkers := min(workers, max(1, (p.workers-p.reserved)/4))
 	return keptWorkers >= p.freeWorkers(l.template.Queue, now) || slots >= m.freeSlots(l, now)
+}
+
+// mayKeepAfterJobMiss reports whether p may keep all of its free workers for jobs that wait for group
+// slots. A job that has missed a slot also keeps a worker for its later runs, so any due job counts.
+// So does a running job, because p may not know yet that another pod has claimed the run.
+func (m *dispatchModel) mayKeepAfterJobMiss(p *modelPod, now time.Time) bool {
+	waiting := 0
+	for _, j := range m.groupedJobs {
+		if len(m.live) > 1 && (j.running > 0 || now.After(j.nextFire)) {
+			waiting++
+		}
+	}
+	return waiting > 0 && min(waiting, max(1, p.workers/4)) >= p.workers-p.all.used(now)
 }
 
 // freeWorkers returns how many more tasks of a queue the pod can certainly run.

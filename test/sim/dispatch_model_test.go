@@ -25,17 +25,22 @@ type dispatchModel struct {
 	overrides   []*modelOverride
 	queueStarts map[string]startTimes
 
+	jobs        map[string]*modelJob // by ID
+	groupedJobs []*modelJob
+
 	crashes        int
 	stalledUntil   time.Time
 	blockedUntil   time.Time // no progress is required before this time
 	disturbedUntil time.Time // the loose bound applies to waits that begin before this time
 	crowdedUntil   time.Time // the same for crowdedBound
 	lastStart      time.Time
-	lastJobStart   time.Time
+	lastBurstStart time.Time
 	longestIdle    time.Duration
+	longestJobIdle time.Duration
 }
 
 // A modelLane is a group, or the tasks without a group that have one queue, handler and priority.
+// A job without a group has a lane of its own.
 type modelLane struct {
 	name     string
 	template core.Task
@@ -87,6 +92,8 @@ type modelPod struct {
 	drain   func() // blocks until the pod has stopped
 
 	all, tasks occupancy
+	freeSince  time.Time // since when the pod has had a worker for a job; zero if it has none
+	keptAt     time.Time // the latest time at which mayKeepAfterJobMiss was true
 	byQueue    map[string]*occupancy
 	streak     map[string]int           // consecutive failures, by handler
 	recovered  map[string]time.Time     // when a failing handler succeeded again

@@ -5,15 +5,11 @@ package sim
 import (
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 )
-
-const burstPriority = -2 // of the recurring jobs
 
 var errCrashed = errors.New("the pod has crashed")
 
@@ -43,7 +39,7 @@ func (d *dispatchSim) startPod(n int) {
 	for _, handler := range p.handlers {
 		s.Handle(handler, func(ctx context.Context, run core.Run) error { return d.runTask(ctx, p, &run) })
 	}
-	s.Handle("job", func(ctx context.Context, _ core.Run) error { return d.runJob(ctx, p) })
+	s.Handle("job", func(ctx context.Context, run core.Run) error { return d.runJob(ctx, p, &run) })
 
 	ctx, stop := context.WithCancel(d.t.Context())
 	stopped := make(chan struct{})
@@ -102,18 +98,6 @@ func (d *dispatchSim) runTask(ctx context.Context, p *modelPod, run *core.Run) e
 	return err
 }
 
-// runJob is the handler of all recurring jobs.
-func (d *dispatchSim) runJob(ctx context.Context, p *modelPod) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.lastJobStart = time.Now()
-	p.all.running++
-	defer p.all.release(d.turnover())
-	d.checkConcurrency(p)
-	d.checkJobFairness(p)
-	return d.work(ctx, p, d.jobTime)
-}
-
 func (d *dispatchSim) work(ctx context.Context, p *modelPod, duration time.Duration) (err error) {
 	d.unlocked(func() {
 		select {
@@ -125,17 +109,4 @@ func (d *dispatchSim) work(ctx context.Context, p *modelPod, duration time.Durat
 		}
 	})
 	return err
-}
-
-// putJobs stores recurring jobs that fire together, and are all overdue after a downtime.
-func (d *dispatchSim) putJobs(r *rand.Rand) {
-	first := time.Now().UTC().Add(between(r, 2*time.Second, 20*time.Second))
-	schedule := core.Cron(fmt.Sprintf("%d */5 * * * *", first.Second()), "UTC")
-	jobs := make([]core.Job, oneOf(r, 20, 300, 300))
-	for n := range jobs {
-		jobs[n] = core.Job{ID: fmt.Sprint("job-", n), Handler: "job", Schedule: schedule, Priority: burstPriority}
-	}
-	d.call(nil, fmt.Sprintf("%d jobs that take %v are stored with %v", len(jobs), d.jobTime, schedule), func(ctx context.Context) error {
-		return d.operator.Put(ctx, jobs...)
-	})
 }

@@ -42,8 +42,8 @@ type taskWait struct {
 // turnover is how long a worker or a slot counts as used after its handler has returned.
 func (m *dispatchModel) turnover() time.Duration { return 8 * m.roundTrip() }
 
-// progressBound returns how long a task may wait beside a free worker, if the wait began at since.
-func (m *dispatchModel) progressBound(since time.Time) time.Duration {
+// startBound returns the part of the bounds that jobs and tasks share, for a wait that began at since.
+func (m *dispatchModel) startBound(since time.Time) time.Duration {
 	bound := 30*m.roundTrip() + 200*time.Millisecond + m.replicaLag
 	switch {
 	case m.on["silent-loss"]:
@@ -51,6 +51,12 @@ func (m *dispatchModel) progressBound(since time.Time) time.Duration {
 	case m.on["reported-loss"], since.Before(m.disturbedUntil):
 		bound += disturbedBound
 	}
+	return bound
+}
+
+// progressBound returns how long a task may wait beside a free worker, if the wait began at since.
+func (m *dispatchModel) progressBound(since time.Time) time.Duration {
+	bound := m.startBound(since)
 	if since.Before(m.crowdedUntil) {
 		bound += crowdedBound
 	} else if m.on["group-holds"] { // a pod may have evicted the lane while it was held
@@ -113,7 +119,7 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 		wait.turnSince = now
 		wait.passedBy = nil
 	}
-	full := p.freeWorkers(t.Queue, now) <= 0
+	full := p.freeWorkers(t.Queue, now) <= 0 || m.mayKeepAfterJobMiss(p, now)
 	if full || m.keepsWorkersForJobs(p, now) || m.mayLackPermit(t.Queue) || m.mayKeepWorkersForRate(p, t.Queue, now) {
 		wait.idleSince = now
 		return
@@ -136,7 +142,7 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 // keepsWorkersForJobs reports whether a burst of jobs is in progress, and tasks have their half of the
 // pod's workers. The other workers can look free, because the pod can lose each claim to another pod.
 func (m *dispatchModel) keepsWorkersForJobs(p *modelPod, now time.Time) bool {
-	return now.Sub(m.lastJobStart) < m.turnover() && p.tasks.used(now) >= max(1, p.workers/2)
+	return now.Sub(m.lastBurstStart) < m.turnover() && p.tasks.used(now) >= max(1, p.workers/2)
 }
 
 // laneIsOpen reports whether the holds and the group's limits certainly allow another start.

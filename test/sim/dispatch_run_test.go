@@ -48,6 +48,12 @@ func TestDispatchCases(t *testing.T) {
 
 func checkDispatch(t *testing.T, config *dispatchConfig) {
 	t.Helper()
+	simulateDispatch(t, config, func(_, report string) { t.Error(report) })
+}
+
+// simulateDispatch runs one seed, and calls onViolation with the first violation of each check.
+func simulateDispatch(t *testing.T, config *dispatchConfig, onViolation func(check, report string)) {
+	t.Helper()
 	if config.on["small-lanes"] {
 		defer core.SimSmallLanes()()
 	}
@@ -61,7 +67,11 @@ func checkDispatch(t *testing.T, config *dispatchConfig) {
 		defer core.SimLargeFleet()()
 	}
 	cryptotest.SetGlobalRandom(t, config.seed)
-	bubble.Test(t, func(t *testing.T) { newDispatchSim(t, config).run() })
+	bubble.Test(t, func(t *testing.T) {
+		d := newDispatchSim(t, config)
+		d.onViolation = onViolation
+		d.run()
+	})
 }
 
 // A dispatchSim drives the clients and pods of one seed, and keeps the model up to date.
@@ -85,7 +95,7 @@ func newDispatchSim(t *testing.T, config *dispatchConfig) *dispatchSim {
 	d := &dispatchSim{w: w, dispatchModel: dispatchModel{
 		dispatchConfig: config, dispatchHistory: dispatchHistory{t: t, start: w.start, reported: map[string]bool{}},
 		tasks: map[string]*modelTask{}, lanes: map[string]*modelLane{}, holds: map[string]time.Time{},
-		live: make([]*modelPod, len(config.pods)), queueStarts: map[string]startTimes{},
+		live: make([]*modelPod, len(config.pods)), queueStarts: map[string]startTimes{}, jobs: map[string]*modelJob{},
 	}}
 	d.operator = d.newClient("operator", 0).scheduler
 	d.clients = []*dispatchClient{d.newClient("exact", 0), d.newClient("ahead", clientSkew), d.newClient("behind", -clientSkew)}
@@ -102,7 +112,10 @@ func (d *dispatchSim) run() {
 	d.spawn(&d.w.life, d.monitor)
 	d.sleep(recoveryTime)
 	if d.on["jobs"] {
-		d.putJobs(r)
+		d.putBurst(r)
+	}
+	if d.on["varied-jobs"] {
+		d.putVariedJobs(rand.New(rand.NewPCG(d.seed, 6)))
 	}
 
 	if d.on["downtime"] {
@@ -128,8 +141,8 @@ func (d *dispatchSim) run() {
 	for _, p := range d.live {
 		p.kill()
 	}
-	d.t.Logf("%d tasks in %v; longest wait beside a free worker: %v\n%v",
-		len(d.tasks), time.Since(d.start).Round(time.Second), d.longestIdle, d.dispatchConfig)
+	d.t.Logf("%d tasks in %v; longest wait beside a free worker: %v for a task, %v for a job\n%v",
+		len(d.tasks), time.Since(d.start).Round(time.Second), d.longestIdle, d.longestJobIdle, d.dispatchConfig)
 }
 
 // operate runs the clients and the faults for a period. Pods that are down start after podDelay.
@@ -173,11 +186,12 @@ func (d *dispatchSim) repeat(r *rand.Rand, end time.Time, interval time.Duration
 	}
 }
 
-// monitor checks the waiting tasks until the simulation ends.
+// monitor checks the waiting tasks and jobs until the simulation ends.
 func (d *dispatchSim) monitor() {
 	for !d.ended {
 		if slices.ContainsFunc(d.live, func(p *modelPod) bool { return p.serving }) {
 			d.checkProgress()
+			d.checkJobProgress()
 		}
 		d.sleep(d.turnover())
 	}

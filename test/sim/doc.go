@@ -69,7 +69,7 @@
 //
 // # Dispatch
 //
-// TestDispatch compares the calls of task handlers with a reference model. The model reads no
+// TestDispatch compares the calls of handlers with a reference model. The model reads no
 // records, so it does not depend on how the engine dispatches. It checks these properties:
 //
 //   - Order: an ordered task never passes one that is due earlier. Between two tasks without a time,
@@ -80,8 +80,16 @@
 //     and by 15 s with silent losses. Nothing needs to start for two TTLs after a crash. Retries,
 //     failing pods, suspects and kept slots have the exceptions in docs/guides/policies.md. A worker
 //     that a burst of jobs needs is not free.
+//   - Progress of jobs: a due run of a job waits beside a free worker for at most 30 round trips and
+//     500 ms, plus the lag of stale reads. The bound grows by 1 s if another pod was full during the
+//     wait, and then by 3 s more for a job in a concurrency group. Faults and lost notifications
+//     extend it as they do for tasks. A run need not start while its queue is held, its group is
+//     full or its overlap policy may skip it, and a crash may lose it. A worker that may be kept for a
+//     job's group slot is not free for tasks or for jobs without a group. The jobs fire in bursts,
+//     or every few seconds with early claims, overlapping runs or a group.
 //   - Fairness: a pod does not keep starting the tasks of one group while another group of the queue,
 //     with at least that priority, gets no turn. A burst of jobs leaves workers to more urgent tasks.
+//     The count of turns starts again whenever a frequent job starts on the pod.
 //   - Limits: group limits, rates, concurrency, queue limits, reserved workers and holds are obeyed.
 //     So are the overrides that an operator sets, replaces, clears or lets expire: the limits, rates
 //     and holds of groups, and the rates of queues. The other properties apply under them too.
@@ -91,12 +99,16 @@
 // and faults. Two features shrink the engine's pages, caches and group hash. Stale reads are causally
 // consistent in this test. It does not cover queue weights, lost responses or failovers.
 //
-// A failure prints the seed's configuration and the history of the group, or all history with
-// -history. To find the cause, force features on and off:
+// A failure prints the seed's configuration and the history of the group or job, or all history
+// with -history. To find the cause, force features on and off:
 //
 //	go test -C test -tags belfrysim ./sim -run Dispatch -seeds=500
 //	go test -C test -tags belfrysim ./sim -run Dispatch -seeds=1 -from=7 -without=skew,stale
 //	go test -C test -tags belfrysim ./sim -run Dispatch -without=all -with=ordered,downtime,jobs
+//
+// TestRelease_BrokenDispatch disables one rule at a time, and expects the model to notice. The
+// simulated reads are atomic, so only the scripts of package dispatch check how a read confirms a
+// serial task. TestRelease_BrokenDispatchScripts in that package disables such rules.
 //
 // # Recovery
 //

@@ -20,7 +20,7 @@ var (
 	seeds = flag.Int("seeds", 16, "number of simulations to run")
 	from  = flag.Uint64("from", 1, "the first seed")
 	dur   = flag.Duration("dur", 20*time.Second, "duration of each simulation's fault phase, in simulated time")
-	only  = flag.String("rule", "", "disable this engine rule in TestSim")
+	only  = flag.String("rule", "", "disable this engine rule in TestSim and TestDispatch")
 )
 
 func TestMain(m *testing.M) {
