@@ -245,7 +245,7 @@ simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft cluster
 
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
-	go test -tags belfrysim -vet=off ./core/... -run '^TestRelease_StepBrokenRules$$'
+	go test -tags belfrysim -vet=off ./core/... -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$'
 	go test -C test -tags belfrysim -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
 
 .PHONY: soak

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // maxTiedTasks is the number of serial tasks with one due time that still run in the order in which
@@ -30,8 +31,9 @@ func (d *Dispatcher) confirm(read *Read, end clock.Micros) {
 	}
 	for _, t := range slices.Clone(l.tasks) {
 		covered := t.at < end || t.at == end && tied >= maxTiedTasks
+		seenBefore := t.known || slices.Contains(seen, t.hash()) || simswitch.BreakConfirm
 		switch {
-		case !covered || !t.known && !slices.Contains(seen, t.hash()): // the read proves nothing
+		case !covered || !seenBefore: // the read proves nothing
 		case !found[t]:
 			d.distrust(t)
 		case min(t.at, t.ready) <= read.began: // until it is due, a new task can go before it

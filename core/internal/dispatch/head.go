@@ -56,7 +56,9 @@ func (h *head) insert(t *Task, limit int) (dropped *Task) {
 		return nil
 	}
 	dropped = h.tasks[len(h.tasks)-1]
-	h.rewind(dropped.at)
+	if !simswitch.BreakFullHead {
+		h.rewind(dropped.at)
+	}
 	return dropped
 }
 

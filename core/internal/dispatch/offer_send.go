@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // Many pods receive each offer, so a pod sends few unless the others take them. In each period, a
@@ -142,7 +143,7 @@ func (d *Dispatcher) sendOffers() {
 			q.batchAt = d.now.Mono + batchRoundTrips*d.host.RoundTrip()
 		}
 	}
-	if len(offers) > 0 {
+	if len(offers) > 0 && !simswitch.BreakOffers {
 		d.host.Send(offers)
 	}
 }

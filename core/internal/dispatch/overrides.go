@@ -3,6 +3,7 @@ package dispatch
 import (
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // SetOverrides passes on what operators have set for groups (R54). Like the limit in a task's label, an
@@ -12,7 +13,9 @@ func (d *Dispatcher) SetOverrides(byGroup map[string]semaphore.Override) {
 	for _, l := range d.lanes {
 		if override := byGroup[l.id.Group]; override != l.override {
 			l.override = override
-			d.update(l)
+			if !simswitch.BreakOverride {
+				d.update(l)
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package dispatch_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -39,6 +41,7 @@ type script struct {
 //	put TASK [at=] [rank=] [group=] [limit=] [ordered] [priority=] [lost]
 //	                                    store a task; with lost, the pod gets no notification
 //	remove TASK [lost]                  end a task elsewhere
+//	put|remove TASK copies= …           do the same for TASK-0000, TASK-0001 and so on
 //	finish TASK [retry=]                end an attempt, and schedule a retry if a time is given
 //	offer TASK [urgent] [to=]           receive an offer from the pod "owner"
 //	scan TASK [stale]                   find the task's record, or its previous version, in a scan
@@ -49,18 +52,23 @@ type script struct {
 //	shard down|up                       fail the reads of lanes, or stop doing so
 //	groups hang|respond                 hold back the responses to the reads of groups, or deliver them
 //	loads hang|respond                  the same for the loads of definitions
+//	override GROUP limit=               override the limit of a group
 //	own all|none                        become the owner of all lanes, or of none
 //	wait ms=                            let time pass
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		s := &script{}
-		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
-			s.log = nil
-			s.apply(t, d)
-			s.settle()
-			return strings.Join(s.log, "\n")
-		})
+		datadriven.RunTest(t, path, s.run)
 	})
+}
+
+// run executes one command, and returns what the pod has done.
+func (s *script) run(t *testing.T, d *datadriven.TestData) string {
+	t.Helper()
+	s.log = nil
+	s.apply(t, d)
+	s.settle()
+	return strings.Join(s.log, "\n")
 }
 
 func argument[T any](t *testing.T, d *datadriven.TestData, name string) (value T) {
@@ -74,15 +82,32 @@ func timeArgument(t *testing.T, d *datadriven.TestData, name string) clock.Micro
 	return scriptStart + clock.Micros(argument[int](t, d, name))*clock.Millisecond
 }
 
+// copiesOf returns the keys to which a command applies.
+func copiesOf(t *testing.T, d *datadriven.TestData, key string) []string {
+	t.Helper()
+	if !d.HasArg("copies") {
+		return []string{key}
+	}
+	keys := make([]string, argument[int](t, d, "copies"))
+	for i := range keys {
+		keys[i] = fmt.Sprintf("%s-%04d", key, i)
+	}
+	return keys
+}
+
 func (s *script) apply(t *testing.T, d *datadriven.TestData) {
 	t.Helper()
 	switch key := keyPrefix + d.CmdArgs[0].Key; d.Cmd {
 	case "pod":
 		s.start(t, d)
 	case "put":
-		s.announce(d, s.write(newEntry(t, d, key)))
+		for _, key := range copiesOf(t, d, key) {
+			s.announce(d, s.write(newEntry(t, d, key)))
+		}
 	case "remove":
-		s.announce(d, s.write(step.LaneEntry{Key: key}))
+		for _, key := range copiesOf(t, d, key) {
+			s.announce(d, s.write(step.LaneEntry{Key: key}))
+		}
 	case "finish":
 		s.finish(t, d, key)
 	case "offer":
@@ -115,6 +140,8 @@ func (s *script) apply(t *testing.T, d *datadriven.TestData) {
 		s.heldBack = nil
 	case "shard":
 		s.down = d.HasArg("down")
+	case "override":
+		s.dispatcher.SetOverrides(map[string]semaphore.Override{d.CmdArgs[0].Key: {Limit: argument[int](t, d, "limit")}})
 	case "own":
 		if d.HasArg("none") {
 			s.own()

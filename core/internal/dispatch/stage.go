@@ -3,6 +3,8 @@ package dispatch
 import (
 	"cmp"
 	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
 // A Stage is a step on the way from the head of a lane to the stored end of an attempt. That way is
@@ -44,7 +46,7 @@ func (c *stageCounts) claimed() int { return c[Claiming] + c[Running] + c[Finish
 // gates reports whether a task that has left the head still blocks the later tasks. An ordered task
 // does so until its result is stored, and another serial task until it has started.
 func (t *Task) gates() bool {
-	if t.ordered {
+	if t.ordered && !simswitch.BreakOrderedGate {
 		return t.stage > Waiting
 	}
 	return t.serial() && t.stage >= Loading && t.stage < Running

@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -219,6 +220,10 @@ func (p *claimPlanner) claimableAt(job *heldJob) clock.Micros {
 
 // hold queues a job's entry until it is time to claim it.
 func (p *claimPlanner) hold(job *heldJob) {
+	if simswitch.BreakClaimTime {
+		p.awaitWorker(job, assign.BucketStart(assign.BucketOf(job.due)+1))
+		return
+	}
 	if job.claimableAhead() {
 		p.ahead.push(job, job.due)
 		return

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -273,6 +274,9 @@ func (s *sweeper) read(ctx context.Context, query *storetype.DueQuery) bool {
 	query.Queue = s.queue.name
 	query.Limit = pageSize
 	query.To = (now + 1).Time()
+	if simswitch.BreakSweep {
+		query.To = query.To.Add(-2 * time.Second)
+	}
 	recs, err := r.pod.store.Due(ctx, *query)
 	if err != nil {
 		r.reportError(err)

@@ -35,6 +35,13 @@ var (
 	BreakWaiting      bool
 	BreakGroupMove    bool
 	BreakLockMove     bool
+	BreakConfirm      bool
+	BreakOverride     bool
+	BreakOrderedGate  bool
+	BreakFullHead     bool
+	BreakOffers       bool
+	BreakSweep        bool
+	BreakClaimTime    bool
 )
 
 // StickyThreshold is lower than in switches.go, because the simulation has fewer jobs.
@@ -143,6 +150,13 @@ func Break(names string) error {
 		"nowait":         &BreakWaiting,
 		"twogroups":      &BreakGroupMove,
 		"twolocks":       &BreakLockMove,
+		"firstread":      &BreakConfirm,
+		"staleoverride":  &BreakOverride,
+		"nogate":         &BreakOrderedGate,
+		"norewind":       &BreakFullHead,
+		"nooffers":       &BreakOffers,
+		"latesweep":      &BreakSweep,
+		"lateclaim":      &BreakClaimTime,
 	})
 }
 

@@ -30,6 +30,13 @@ const (
 	BreakWaiting      = false // R33: run a job that is created in the target before its counterpart arrives
 	BreakGroupMove    = false // R33: ignore the slots that the other fleet holds
 	BreakLockMove     = false // R33: acquire a lock that is in the other store
+	BreakConfirm      = false // R51: confirm a serial task by the read that first found it
+	BreakOverride     = false // R54: do not update a lane after an override
+	BreakOrderedGate  = false // R51: let the next ordered task start while its predecessor runs
+	BreakFullHead     = false // R51: never read a task again that a full head has dropped
+	BreakOffers       = false // R52: send no offers
+	BreakSweep        = false // R14: sweep only the entries that are two seconds overdue
+	BreakClaimTime    = false // R17: claim a job only at the end of the second in which it is due
 )
 
 // StickyThreshold is the number of entries in one bucket at which a pod requests sticky assignment.
