@@ -63,9 +63,29 @@
 //
 // # Broken parts
 //
-// TestContainment runs a backlog of slow tasks beside a pod that fails everything, handlers that never
-// return and tasks that kill their pod. Every healthy task must succeed, in its order and within its
-// group's limit.
+// TestHealthyWork runs a random workload of jobs and tasks twice, with a broken part and without it,
+// and compares the calls of the handlers for each tenant and job. The seeds take these parts in turn:
+//
+//   - pod, tenant and hung: beside a failing pod, a failing tenant or a hung handler, the others keep
+//     80% of their successes after 30 s. Failures use at most a tenth of a rate.
+//   - outage: one handler fails on all pods for ten minutes. The other handlers keep 80%, and the
+//     failed work resumes within a minute of the repair.
+//   - poison: a task kills its pod. Only that task is lost, and the others finish at most 15 minutes
+//     later than without it.
+//   - crashes: pods are killed twice. Interrupted runs restart within a minute, if the workers and
+//     their group's limit and rate leave room.
+//
+// Two healthy runs differ too, so a tenant may be a few successes and seconds behind (see allowedLag).
+// TestContainmentTargets checks the same targets on fixed workloads, without these allowances.
+//
+// The test runs six seeds unless -seeds is set. The flag -broken selects one part, and -broken=none
+// compares two healthy runs to test the allowances:
+//
+//	go test -C test -tags belfrysim ./sim -run TestHealthyWork -seeds=300 -timeout=0
+//	go test -C test -tags belfrysim ./sim -run TestHealthyWork -seeds=1 -from=6 -broken=pod -v
+//
+// TestContainment combines a failing pod, hung handlers and tasks that kill their pod. Every healthy
+// task must succeed. All three tests check order and group limits, and that only a crash repeats a task.
 //
 // # Dispatch
 //
