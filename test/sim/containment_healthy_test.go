@@ -50,7 +50,7 @@ func compareSpeed(t *testing.T, w *workload) {
 	t.Helper()
 	horizon := workPeriod + 30*time.Second
 	if w.busy {
-		horizon += 2 * busySlack
+		horizon += busySlack
 	}
 	if w.outage != "" {
 		horizon += outageLength + resumeTime

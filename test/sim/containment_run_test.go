@@ -77,7 +77,10 @@ func (r *workloadRun) now() time.Duration { return time.Since(r.start) }
 
 func (r *workloadRun) simulate(done func(*workloadRun) bool) {
 	w := &world{start: time.Now(), failed: make(chan struct{}), server: newServer(), rand: rand.New(rand.NewPCG(r.seed, 2))}
-	w.Shape = Shape{Pods: r.pods, TTL: 3 * time.Second}
+	w.Shape = Shape{Pods: r.pods, TTL: 10 * time.Second}
+	if r.killsPods() { // the pods take over and restart the runs between two crashes
+		w.TTL = 3 * time.Second
+	}
 	w.faults = faults{OneWay: r.oneWay, NoHint: 0.1}
 	w.check = newChecker(w)
 	w.server.onCommit = func(*change) {}

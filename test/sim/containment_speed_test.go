@@ -15,9 +15,8 @@ const (
 	// startSlack is for a lost notification, or a retry that waits for another pod.
 	startSlack = 5 * time.Second
 
-	// busySlack is for clusters without a free worker. Groups take turns only within a pod, so a
-	// tenant's speed depends on the other tenants that are assigned to its pod.
-	busySlack = 30 * time.Second
+	// busySlack is for clusters without a free worker, where a run waits for another tenant's handler.
+	busySlack = longestBusyHandler
 )
 
 // allowedLag returns how much later than in the baseline the tenant's successes may come. A tenant

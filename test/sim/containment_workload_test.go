@@ -59,6 +59,9 @@ type plannedTask struct {
 // longestRetryDelay is below resumeTime, so that every task is due again within that time after an outage.
 const longestRetryDelay = 40 * time.Second
 
+// longestBusyHandler limits the duration of handlers in a busy workload.
+const longestBusyHandler = 15 * time.Second
+
 var workloadHandlers = []string{"mail", "hook", "report"}
 
 func (w *workload) podName(n int) string { return fmt.Sprintf("%d.%d", w.seed, n) }
@@ -89,7 +92,11 @@ func drawWorkload(r *rand.Rand, seed uint64, period time.Duration) *workload {
 		w.workers = 4 + r.IntN(5)
 	}
 	handlers := workloadHandlers[:1+r.IntN(len(workloadHandlers))]
-	for n := range 8 + r.IntN(9) {
+	tenants := 8 + r.IntN(9)
+	if period > outageLength {
+		tenants = 8
+	}
+	for n := range tenants {
 		w.drawTenant(r, fmt.Sprint("tenant-", n), oneOf(r, handlers...), period)
 	}
 	for n := range 2 + r.IntN(4) {
@@ -131,7 +138,7 @@ func (w *workload) drawTenant(r *rand.Rand, name, handler string, period time.Du
 		t.longest = oneOf(r, 50*time.Millisecond, 10*time.Second, 30*time.Second, 2*time.Minute)
 	}
 	if w.busy {
-		t.longest = min(t.longest, 15*time.Second)
+		t.longest = min(t.longest, longestBusyHandler)
 	}
 	w.tenants = append(w.tenants, t)
 
