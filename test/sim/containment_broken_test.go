@@ -17,7 +17,7 @@ const (
 )
 
 // brokenKinds lists the broken parts that the seeds of TestHealthyWork take in turn.
-var brokenKinds = []string{"outage", "pod", "crashes", "tenant", "hung", "poison"}
+var brokenKinds = []string{"outage", "pod", "tenant", "crashes", "hung", "poison"}
 
 // brokenParts describes the faults that do not belong to one tenant.
 type brokenParts struct {

@@ -73,7 +73,7 @@ func (r *workloadRun) enter(run *core.Run) *workCall {
 	t := r.byName[run.Labels["tenant"]]
 	call := &workCall{tenant: t, run: run.Job, pod: run.Pod, start: r.now(), result: callRunning}
 	if t.every > 0 {
-		call.run = run.Trigger.String()
+		call.run = run.String()
 	}
 	r.calls = append(r.calls, call)
 

@@ -82,7 +82,7 @@
 // compares two healthy runs to test the allowances:
 //
 //	go test -C test -tags belfrysim ./sim -run TestHealthyWork -seeds=300 -timeout=0
-//	go test -C test -tags belfrysim ./sim -run TestHealthyWork -seeds=1 -from=6 -broken=pod -v
+//	go test -C test -tags belfrysim ./sim -run TestHealthyWork -seeds=1 -from=7 -broken=pod -v
 //
 // TestContainment combines a failing pod, hung handlers and tasks that kill their pod. Every healthy
 // task must succeed. All three tests check order and group limits, and that only a crash repeats a task.
