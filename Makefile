@@ -7,6 +7,7 @@ SHELL := /bin/bash
 SEEDS ?= 200
 MEMBERSEEDS ?= 10
 DISPATCHSEEDS ?= 16
+HEALTHYSEEDS ?= 6
 FUZZTIME ?= 15s
 VERSION ?= # empty: the version comes from the go command and cli/belfry/version.txt
 
@@ -238,9 +239,10 @@ fuzz: ## run each fuzz target for FUZZTIME (15s)
 	done
 
 .PHONY: simulate
-simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft clusters, DISPATCHSEEDS (16) task workloads and SEEDS migrations
-	go test -C test -tags belfrysim -timeout 30m ./sim -skip '$(RELEASE_TESTS)|^TestDispatch$$' -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
+simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft clusters, DISPATCHSEEDS (16) task workloads, HEALTHYSEEDS (6) broken parts and SEEDS migrations
+	go test -C test -tags belfrysim -timeout 30m ./sim -skip '$(RELEASE_TESTS)|^Test(Dispatch|HealthyWork)$$' -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
 	go test -C test -tags belfrysim -timeout 30m ./sim -run '^TestDispatch$$' -seeds=$(DISPATCHSEEDS)
+	go test -C test -tags belfrysim -timeout 30m ./sim -run '^TestHealthyWork$$' -seeds=$(HEALTHYSEEDS)
 	go test -C test -tags belfrysim -timeout 30m ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
 
 .PHONY: test-broken

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,15 +25,20 @@ func occupyWorkers(x *site) {
 }
 
 // crashUntilTaskIsLost crashes the pod "a" whenever it runs the task "work~1".
-func crashUntilTaskIsLost(x *site) {
+// crashBesideTasks crashes the pod "a" repeatedly while it runs long tasks, whose IDs count from 1.
+func crashBesideTasks(x *site, tasks, crashes int) {
 	x.inject(siteFaults{work: take(24 * time.Hour)})
-	x.enqueue(1, core.Task{ID: "1"})
-	for range 4 {
+	for i := range tasks {
+		x.enqueue(1, core.Task{ID: strconv.Itoa(i + 1)})
+	}
+	for range crashes {
 		x.wait(time.Minute)
 		x.crash("a")
 		restartPod(x)
 	}
 }
+
+func crashUntilTaskIsLost(x *site) { crashBesideTasks(x, 1, 6) }
 
 // failOneExtract adds the join "j", and lets one of its two nightly jobs fail.
 func failOneExtract(x *site) {
@@ -329,6 +335,11 @@ func podProblemCases() []problemCase {
 				x.enqueue(1, core.Task{Timeout: time.Second, Retry: core.Retry{Max: -1}})
 			},
 			fix: restartPod,
+		},
+		{
+			kind: health.PodSuspects, severity: health.Notice, advice: "start more pods",
+			create: func(x *site) { crashBesideTasks(x, 2, 5) },
+			fix:    func(x *site) { x.start(core.Options{Name: "b"}); x.wait(time.Minute) },
 		},
 		{
 			kind: health.PodConfig, severity: health.Severe, notifies: true, advice: "correct the cause",

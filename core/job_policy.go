@@ -24,7 +24,7 @@ type Recover uint8
 // Recovery policies.
 const (
 	RecoverAbandon Recover = iota // record the run as lost, so the handler starts at most once (default)
-	RecoverRerun                  // rerun with a new fencing token, up to three times, so the handler starts at least once
+	RecoverRerun                  // rerun with a new fencing token, up to five times, so the handler starts at least once
 )
 
 // Claim is the policy that determines whether a pod may claim a trigger before its fire time.

@@ -129,6 +129,10 @@ type Pod struct {
 	Draining bool              `json:"draining,omitzero"`
 	ClockOff bool              `json:"clock_off,omitzero"` // the pod is not claiming because its clock disagrees with its peers or is not yet verified; only for backends without a clock
 
+	Ejections    []Ejection `json:"ejections,omitempty"`
+	SuspectsWait []string   `json:"suspects_wait,omitempty"` // the queues in which the pod is delaying runs; see [RunStatus.Suspect]
+	Isolating    bool       `json:"isolating,omitzero"`      // the pod starts no other task, because a suspect has its last attempt
+
 	Held      []string `json:"held,omitempty"`      // the pod's queues that are on [Hold]
 	Finishing []string `json:"finishing,omitempty"` // the queues with runs that a hold or cordon would not let start; without Monitors, only queues with their own hold
 	Cordoned  bool     `json:"cordoned,omitzero"`   // see [Cordon]
@@ -201,6 +205,9 @@ func publicPods(peers []*fleet.Peer) []Pod {
 			Beat:              info.HeartbeatTime().Time(),
 			Draining:          info.Draining,
 			ClockOff:          info.ClockOff,
+			Ejections:         publicEjections(info.Failures),
+			SuspectsWait:      info.Suspects,
+			Isolating:         info.Isolating,
 			Held:              info.Held,
 			HeldStrictly:      info.HeldStrictly,
 			ObeysOverrides:    info.Overrides != nil,

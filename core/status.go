@@ -242,6 +242,9 @@ type RunStatus struct {
 	At     time.Time `json:"at,omitzero"`     // earliest start time of a waiting run
 	Cancel string    `json:"cancel,omitzero"` // reason for a requested cancellation
 
+	// Suspect is true if three pods have died while they ran the run. It then starts apart from other suspects.
+	Suspect bool `json:"suspect,omitzero"`
+
 	Attempts []Attempt `json:"attempts,omitempty"` // up to ten most recent earlier attempts, oldest first
 }
 

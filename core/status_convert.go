@@ -95,7 +95,7 @@ func backfillsOf(spec *jobdef.Spec, state *step.State) []Fill {
 }
 
 func runStatus(spec *jobdef.Spec, r *step.Run, now clock.Micros) RunStatus {
-	rs := RunStatus{Cancel: r.Cancel, Attempts: convertAll(step.AttemptsOf(r, step.NoPod), publicAttempt), Run: Run{
+	rs := RunStatus{Cancel: r.Cancel, Suspect: r.Suspect(), Attempts: convertAll(step.AttemptsOf(r, step.NoPod), publicAttempt), Run: Run{
 		Trigger: Trigger{Job: spec.ID, Fire: r.Fire.Time()},
 		Nominal: r.Nominal.Time(),
 		Attempt: r.Attempt,

@@ -176,8 +176,7 @@ func (c *Cluster) failingPods() (found []Problem) {
 
 			cause := fmt.Sprintf("its last %d attempts of the handler %s in the queue %s failed, whereas pod %s completes them",
 				failed.Count, a.Handler, a.Queue, PodOf(c.Pods, pods[working].Session).Name)
-			p := podProblem(PodFailing, Severe, pod, cause,
-				"correct the cause that the pod's log shows; until then, run belfry maintenance cordon "+explain.ShellQuote(pod.Name)+" --reason failing")
+			p := podProblem(PodFailing, Severe, pod, cause, failingPodRemedy(pod))
 			p.Since = failed.First
 			found = append(found, p)
 		}

@@ -35,6 +35,7 @@ const (
 	PodFailing      Kind = "pod-failing"
 	PodSilent       Kind = "pod-silent"
 	PodStuck        Kind = "pod-stuck"
+	PodSuspects     Kind = "pod-suspects"
 	PodConfig       Kind = "pod-config"
 	PodClock        Kind = "pod-clock"
 	PodOutdated     Kind = "pod-outdated"
@@ -106,6 +107,7 @@ var kinds = []kindInfo{
 	{PodConfig, AreaPods, "%s has an invalid configuration", "%s have an invalid configuration"},
 	{PodClock, AreaPods, "%s has a clock problem", "%s have clock problems"},
 	{PodOutdated, AreaPods, "%s is too old for maintenance", "%s are too old for maintenance"},
+	{PodSuspects, AreaPods, "%s delays work after repeated crashes", "%s delay work after repeated crashes"},
 	{PodFull, AreaPods, "%s is full", "%s are full"},
 	{PodDraining, AreaPods, "%s is draining", "%s are draining"},
 	{PodCordoned, AreaPods, "%s is cordoned", "%s are cordoned"},

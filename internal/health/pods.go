@@ -73,11 +73,14 @@ func (c *Cluster) podProblems() (found []Problem) {
 			add(PodStuck, Severe, "stuck handlers ignore their cancellation and hold "+plural(p.Stuck, "worker")+", so their jobs may be waiting",
 				"search the pod's log for event=stuck, which has the job and the stack trace, and then restart the pod")
 		}
+		if suspects := suspectProblem(p); suspects != nil {
+			found = append(found, *suspects)
+		}
 		for _, text := range p.Problems {
 			add(PodConfig, Severe, text, "correct the cause, which the pod's log names")
 		}
 	}
-	return slices.Concat(found, c.clockProblems(), c.failingPods())
+	return slices.Concat(found, c.clockProblems(), c.withEjectedPods(c.failingPods()))
 }
 
 func (c *Cluster) cordonReason(pod *core.Pod) string {

@@ -320,22 +320,24 @@ func (f *Facts) explainUndecided(e *Explanation) {
 	default:
 		e.Verdict = verdictOverdue
 		e.add("overdue", "no pod has claimed this fire time for %v", explain.Round(late))
-		f.explainFull(e)
+		f.explainWorkers(e)
 	}
 }
 
-// explainFull adds a line if none of the pods that could run the job has a free worker.
-func (f *Facts) explainFull(e *Explanation) {
+// explainWorkers says why the pods that could run the job have no worker for it.
+func (f *Facts) explainWorkers(e *Explanation) {
 	if full := f.fullPods(); full != "" {
 		e.add("slots", "%s", full)
 	}
+	f.explainContainment(e)
 }
 
 func (f *Facts) fullPods() string {
 	var full []string
-	for i := range f.pods {
-		p := &f.pods[i]
-		if !p.CanRun(&f.job.Job) || f.now.Sub(p.Beat) > health.Silence {
+	lack := "no pod has a free worker: "
+	for _, p := range f.ablePods() {
+		if p.EjectionFor(&f.job.Job) != nil {
+			lack = "no healthy pod has a free worker: "
 			continue
 		}
 		if p.Running < p.Slots && !p.Draining {
@@ -346,7 +348,7 @@ func (f *Facts) fullPods() string {
 	if len(full) == 0 {
 		return ""
 	}
-	return "no pod has a free worker: " + strings.Join(full, ", ")
+	return lack + strings.Join(full, ", ")
 }
 
 // Waiting briefly describes what a run that has not started is waiting for.
@@ -370,6 +372,9 @@ func (f *Facts) waitReason() string {
 	}
 	if r := f.blocking(); r != nil {
 		return fmt.Sprintf("for the run of %s (%s) to end", explain.Instant(r.Fire), describeRun(r))
+	}
+	if f.waitsAsSuspect() {
+		return suspectWait
 	}
 	if full := f.fullPods(); full != "" {
 		return "for a worker; " + full

@@ -48,5 +48,5 @@ func (f *Facts) waitsForQueueRate() bool {
 
 func (f *Facts) explainQueueRate(e *Explanation) {
 	e.add("waits", "for its turn under the rate of queue %s (%s)", cmp.Or(f.job.Queue, core.DefaultQueue), f.queueRate)
-	f.explainFull(e)
+	f.explainWorkers(e)
 }

@@ -51,6 +51,8 @@ func (f *Facts) explainWait(e *Explanation) {
 		e.add("waits", "for the run of %s (%s) to end; this run is number %d in the queue", explain.Instant(blocking.Fire), describeRun(blocking), f.queuePosition())
 	case f.inFront != "":
 		e.add("waits", "since %s for the earlier ordered tasks in group %s; the first is %s", explain.UTC(r.At), f.job.Group, f.inFront)
+	case f.waitsAsSuspect():
+		e.add("waits", "since %s %s", explain.UTC(r.At), suspectWait)
 	case f.rateLimited():
 		e.add("waits", "since %s for the rate limit of group %s (%s); starts in the current window: %d; waiting runs: at least %d",
 			explain.UTC(r.At), f.group.Name, f.groupRate(), f.group.Starts, max(f.group.Waiting, 1))
@@ -60,7 +62,7 @@ func (f *Facts) explainWait(e *Explanation) {
 		e.add("waits", "since %s for a slot in concurrency group %s; %s", explain.UTC(r.At), f.group.Name, f.slotHolders())
 	default:
 		e.add("waits", "since %s for a pod to claim it", explain.UTC(r.At))
-		f.explainFull(e)
+		f.explainWorkers(e)
 	}
 }
 

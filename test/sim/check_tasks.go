@@ -203,7 +203,7 @@ func (s *transition) taskTaken(r *core.SimRun) {
 }
 
 // maxTakeovers is the documented number of times that a run is repeated after its pod has died.
-const maxTakeovers = 3
+const maxTakeovers = 5
 
 // checkTask checks that a task fails only when it has used up its retries or takeovers (rule R9).
 func (s *transition) checkTask() {

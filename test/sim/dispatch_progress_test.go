@@ -25,7 +25,7 @@ const (
 	// These exceptions are described in docs/guides/policies.md.
 	retryAvoidance = 3 * time.Second
 	failingStreak  = 3
-	suspectCrashes = 2
+	suspectCrashes = 3
 	keptSlotTime   = 3 * time.Second // a second, and the longer wait after a missed slot
 )
 

@@ -167,7 +167,7 @@ func historyIsTruncated(job *core.JobStatus) bool {
 
 // maxTakeOvers is how many times a run can be restarted after its pod dies under
 // [core.RecoverRerun].
-const maxTakeOvers = 3
+const maxTakeOvers = 5
 
 // maxAttempts returns the highest attempt number that a run of the job can reach.
 func maxAttempts(j *core.Job) int {

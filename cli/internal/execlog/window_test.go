@@ -93,7 +93,7 @@ func TestWindowReplacesEarlierWindow(t *testing.T) {
 				t.Errorf("duplicate run ID %s", run.ID)
 			}
 			seen[run.ID] = true
-			if run.Pods != 4 || len(run.Jobs) != 2 || run.Jobs[0].Attempts != 1 || run.Jobs[1].Attempts != 6 {
+			if run.Pods != 4 || len(run.Jobs) != 2 || run.Jobs[0].Attempts != 1 || run.Jobs[1].Attempts != 8 {
 				t.Errorf("got %+v", run)
 			}
 			for _, j := range run.Jobs {

@@ -56,7 +56,9 @@ type Info struct {
 	Sticky            assign.StickyPeriod `json:"sticky,omitzero"`
 	Sets              map[string]string   `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see core.Scheduler.Sync
 	Flows             map[string]Flow     `json:"flow,omitempty"` // by queue
-	Failing           []string            `json:"fail,omitempty"` // handlers whose latest attempts have all failed (R47)
+	Failing           []string            `json:"fail,omitempty"` // the handlers of Failures, for pods of version 0.5.0
+	Failures          []Failure           `json:"fails,omitempty"`
+	Ejects            bool                `json:"ej,omitempty"` // see View.AllEject
 	Stuck             Stuck               `json:"stuck,omitzero"`
 	Isolating         bool                `json:"alone,omitempty"` // the pod starts no tasks because of a last attempt (R49)
 	TakesOffers       bool                `json:"takes,omitempty"` // the pod sends and takes offers (R52)
@@ -64,6 +66,7 @@ type Info struct {
 
 	// The following fields are only for health checks.
 	BusySince clock.Micros             `json:"busy,omitempty"` // since when Full or Backlog has been true
+	Suspects  []string                 `json:"susp,omitempty"` // the queues in which suspects wait for this pod (R49)
 	Activity  []Activity               `json:"act,omitempty"`
 	MaxWaits  map[string]time.Duration `json:"wait,omitempty"`  // core.Options.QueueMaxWaits
 	Trends    map[string][]int         `json:"trend,omitempty"` // core.QueueStatus.Trend, by queue
@@ -100,7 +103,8 @@ func encodeInfo(info *Info) ([]byte, error) {
 	for _, drop := range []func(){
 		func() { short.Trends = nil },
 		func() { short.Flows = nil },
-		func() { short.Failing = nil },
+		func() { short.Suspects = nil },
+		short.dropFailures,
 		func() { short.Stuck = Stuck{Handlers: short.Stuck.Handlers} },
 	} {
 		if len(data) > storetype.MaxInfo {
@@ -145,9 +149,6 @@ func (p *Info) HasHandler(name string) bool {
 	handler, needs := jobdef.SplitHandler(name)
 	return (p.Truncated || slices.Contains(p.Handlers, handler)) && p.HasFeatures(needs)
 }
-
-// Fails reports whether a handler, given by its qualified name, is failing on the pod.
-func (p *Info) Fails(handler string) bool { return slices.Contains(p.Failing, handler) }
 
 // ListsHandler is like HasHandler, but assumes nothing about a truncated list.
 func (p *Info) ListsHandler(name string) bool {

@@ -38,7 +38,6 @@ type View struct {
 	live      map[string]step.Liveness
 	name      map[string]string            // pod names by session, including dead sessions
 	suspected map[string]bool              // open sessions whose heartbeats are overdue
-	stuck     []Stuck                      // see StuckElsewhere
 	listed    ListingRequest               // see ListedAfter
 	Pods      map[string][]assign.Assignee // pods that serve each queue
 	All       []*Peer                      // open sessions, including this pod's
@@ -237,9 +236,6 @@ func (m *SessionManager) buildView(asOf time.Duration) *View {
 		suspected := peer.ID != m.session.ID && asOf-peer.seen > m.suspectAfter()
 		if suspected {
 			view.suspected = lazymap.Set(view.suspected, peer.ID, true)
-		}
-		if peer.ID != m.session.ID && len(peer.Status.Stuck.Jobs) > 0 {
-			view.stuck = append(view.stuck, peer.Status.Stuck)
 		}
 		pod := assign.NewAssignee(peer.ID, peer.Status.AssignmentVersion, peer.Status.Sticky)
 		pod.Bypassed = notClaiming || suspected

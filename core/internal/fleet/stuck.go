@@ -31,11 +31,3 @@ func (c StuckCounts) Of(name string) int {
 	}
 	return c[keyspace.Hash(name)]
 }
-
-// StuckElsewhere returns the counts of the other pods that have stuck handlers.
-func (v *View) StuckElsewhere() []Stuck {
-	if v == nil {
-		return nil
-	}
-	return v.stuck
-}

@@ -26,9 +26,12 @@ func (v *View) Takers(queue, handler string) iter.Seq[*Peer] {
 	}
 }
 
-// Audience identifies the kinds of pods that serve a queue but lack a handler. It is 0 if there are
-// none, and does not depend on the number of pods of each kind.
+// Audience identifies the kinds of pods that serve a queue but lack a handler, and the pods that are
+// ejected for it. It is 0 if there are none, and does not depend on the number of pods of each kind.
 func (v *View) Audience(queue, handler string) (hash uint64) {
+	for _, session := range v.Ejected(queue, handler) {
+		hash ^= keyspace.Hash(session)
+	}
 	var kinds []uint64
 	for _, peer := range v.Eligible {
 		info := &peer.Status
@@ -57,15 +60,18 @@ func (v *View) Kinds() (kinds []*Info) {
 }
 
 // Substitutes returns the pods of a queue that are known to have all handlers and features of a
-// session. The result includes that session, and is empty if the session is not eligible.
+// session, and are ejected only for handlers for which it is too. The result includes that session, and
+// is empty if the session is not eligible.
 func (v *View) Substitutes(queue, session string) []assign.Assignee {
 	self := slices.IndexFunc(v.Eligible, func(peer *Peer) bool { return peer.ID == session })
 	if self < 0 {
 		return nil
 	}
+	own := &v.Eligible[self].Status
+	onlyThere := func(f Failure) bool { return f.Queue == queue && !own.leavesShare(queue, f.Handler) }
 	lesser := map[string]bool{}
 	for i, peer := range v.Eligible {
-		lesser[peer.ID] = i != self && !peer.Status.covers(&v.Eligible[self].Status)
+		lesser[peer.ID] = i != self && (!peer.Status.covers(own) || slices.ContainsFunc(v.Ejections(peer), onlyThere))
 	}
 	return slices.DeleteFunc(slices.Clone(v.Pods[queue]), func(pod assign.Assignee) bool { return lesser[pod.Session] })
 }
@@ -95,7 +101,7 @@ func (v *View) TakerOf(h *Handover) string {
 	key := cmp.Or(h.Group, h.Key)
 	return slices.MinFunc(takers, func(a, b *Peer) int {
 		return cmp.Or(
-			falseFirst(a.Status.Fails(h.Handler), b.Status.Fails(h.Handler)),
+			falseFirst(a.Status.Fails(h.Queue, h.Handler), b.Status.Fails(h.Queue, h.Handler)),
 			cmp.Compare(latestFailure[a.ID], latestFailure[b.ID]),
 			falseFirst(a.Status.Full, b.Status.Full),
 			cmp.Compare(keyspace.Score(key, a.ID), keyspace.Score(key, b.ID)),

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -76,7 +77,7 @@ func (l *activityLog) noteTaskStart(spec *jobdef.Spec, due, now clock.Micros) {
 
 // noteResult records the end of an attempt.
 func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
-	if !needsAdmission(held.spec) {
+	if !admission.Applies(held.spec) {
 		return
 	}
 	a := l.of(held.spec)
@@ -99,11 +100,11 @@ func (a *activity) noteFailure(held *heldRun, event *step.Event) {
 	streak.Count++
 	streak.First = cmp.Or(streak.First, event.At)
 	streak.Last = event.At
-	if streak.Count >= failingAfter {
+	if streak.Count >= admission.FailingAfter {
 		a.WorkingSince = 0
 	}
 
-	failedBefore := held.run.Attempt > 1 || held.job.state.FailureStreak(spec).Count > 0
+	failedBefore := held.run.Attempt > 1 || held.job.previousRunFailed()
 	if sameGroup := spec.Group != "" && spec.Group == a.freshGroup; !failedBefore && !sameGroup {
 		streak.Fresh++
 		streak.LastFresh = cmp.Or(event.Started, event.At)

@@ -1,76 +1,36 @@
 package pod
 
 import (
+	"fmt"
+	"maps"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// An admission is a pod's decision about a due attempt that it is able to run (R46).
-type admission uint8
+// heldAdmission connects the event loop to the admission controller (R46).
+type heldAdmission struct {
+	*admission.Controller
 
-const (
-	admitted     admission = iota
-	prefersOther           // another pod should take the attempt, but this one does after handoverWait
-	mustWait               // the attempt must not start on this pod at present
-)
-
-// handoverWait is how long a pod leaves work to a better pod. It covers a heartbeat in each
-// direction and a slow store.
-const handoverWait = 3 * time.Second
-
-// admit decides whether the pod starts the next attempt of a run, which it has already left to the
-// other pods for the given time.
-func (pod *Pod) admit(spec *jobdef.Spec, run *step.Run, waited time.Duration, now clock.Reading) admission {
-	switch {
-	case !needsAdmission(spec):
-		return admitted
-	case pod.waitsForStuckHandlers(spec), pod.suspects.excludes(run, now.Store), pod.suspects.rests(spec, run, now.Mono), pod.awaitsOtherIsolation(spec, run):
-		return mustWait
-	}
-
-	failedOn := run.FailedOn()
-	if len(failedOn) == 0 || spec.MissesDeadline(now.Store+clock.FromDuration(handoverWait)) {
-		return admitted
-	}
-	if pod.leavesRetry(spec, failedOn, waited, now) {
-		return mustWait
-	}
-	if waited < handoverWait && pod.prefersOtherPod(classOf(spec), failedOn) {
-		return prefersOther
-	}
-	return admitted
+	suspects  map[*heldJob]bool // the jobs for which the pod has sent the claim of a suspect
+	isolation isolation
 }
 
-// needsAdmission reports whether a job uses workers and could run on another pod instead.
-func needsAdmission(spec *jobdef.Spec) bool { return spec.EveryPod == "" && spec.NeedsWorker() }
-
-// prefersOtherPod reports whether a run has last failed on this pod, and another pod can retry it.
-func (pod *Pod) prefersOtherPod(class taskClass, failedOn []string) bool {
-	return len(failedOn) > 0 && failedOn[len(failedOn)-1] == pod.session.id && pod.hasEqualPeer(class)
+func (opts *Options) workers() admission.Workers {
+	return admission.Workers{Total: opts.Concurrency, Reserved: opts.ReservedWorkers, QueueLimits: opts.QueueLimits}
 }
 
-// takerOf returns the session to which this pod leaves a run, or "" if there is none.
-func (pod *Pod) takerOf(spec *jobdef.Spec, run *step.Run) string {
-	class := classOf(spec)
-	return pod.fleet.view.TakerOf(&fleet.Handover{
-		From:     pod.session.id,
-		Queue:    class.queue,
-		Handler:  class.handler,
-		Group:    spec.Group,
-		Key:      keyspace.JobPrefix + spec.ID,
-		FailedOn: run.FailedOn(),
-	})
-}
+// previousRunFailed reports whether the job has failed since its latest success.
+func (job *heldJob) previousRunFailed() bool { return job.state.FailureStreak(job.spec).Count > 0 }
 
 // declinesRun implements step.Env.Declines.
 func (pod *Pod) declinesRun(spec *jobdef.Spec, run *step.Run) bool {
 	now := pod.lastWake
-	return pod.admit(spec, run, (now.Store-run.Due).Duration(), now) != admitted
+	return pod.admission.Admit(&admission.Attempt{Spec: spec, Run: run, Waited: (now.Store - run.Due).Duration()}, now) != admission.Start
 }
 
 // declinesTakeover implements step.Env.Declines for a turn. The turn was admitted already, but its
@@ -84,8 +44,92 @@ func declinesTakeover(job *heldJob) func(*jobdef.Spec, *step.Run) bool {
 
 // admitsFireTimes reports whether the pod claims new runs of a job that it is able to run.
 func (pod *Pod) admitsFireTimes(job *heldJob, now clock.Reading) bool {
-	if job.turn != nil || !needsAdmission(job.spec) { // admitTurn has decided about a turn
+	if job.turn != nil { // admitTurn has decided
 		return true
 	}
-	return !pod.waitsForStuckHandlers(job.spec) && !pod.leavesToBusyPod(job, now)
+	attempt := admission.Attempt{Spec: job.spec, Run: &step.Run{}, Due: job.due, JobFailed: job.previousRunFailed()}
+	return pod.admission.Admit(&attempt, now) == admission.Start
+}
+
+// noteClaims is called with the runs that a change claims.
+func (pod *Pod) noteClaims(job *heldJob, claims []step.Run, now clock.Reading) {
+	for i := range claims {
+		pod.admission.Claimed(job.spec, &claims[i], now)
+		if claims[i].Suspect() && admission.Applies(job.spec) {
+			pod.admission.suspects = lazymap.Set(pod.admission.suspects, job, true)
+			pod.lanes.aside.checkAt = 0 // the batch may have room for another
+		}
+	}
+}
+
+// noteFinished passes the result of a handler to the admission controller.
+func (pod *Pod) noteFinished(held *heldRun, event *step.Event, now clock.Reading) {
+	switch {
+	case event.Kind == step.Succeeded, event.Uncounted:
+		pod.admission.Succeeded(held.spec, held.claimed, now)
+	case event.Kind == step.Failed, event.Kind == step.TimedOut:
+		pod.admission.Failed(&admission.Attempt{Spec: held.spec, Run: &held.run, JobFailed: held.job.previousRunFailed()}, held.claimed, now)
+	}
+}
+
+// checkAdmission updates the admission controller, and returns the tasks that it now admits to their lanes.
+func (pod *Pod) checkAdmission(now clock.Reading) {
+	pod.admission.Advance(now, pod.runs.running)
+	if suspects := pod.admission.suspects; len(suspects) > 0 {
+		before := len(suspects)
+		maps.DeleteFunc(suspects, func(job *heldJob, _ bool) bool { return len(job.claimedSuspects()) == 0 })
+		pod.admission.SetSuspects(pod.admission.claimedSuspects, now)
+		if len(suspects) < before {
+			pod.lanes.aside.checkAt = 0
+		}
+	}
+	pod.checkIsolation(now)
+	pod.checkAside(now)
+}
+
+// running yields the runs whose handlers have neither returned nor been cancelled, with the time of
+// their claims.
+func (r *heldRuns) running(yield func(*jobdef.Spec, time.Duration) bool) {
+	for _, held := range r.byClaim {
+		held.mu.Lock()
+		running := held.began && !held.done && held.cancelledAt == 0
+		held.mu.Unlock()
+		if running && !yield(held.spec, held.claimed) {
+			return
+		}
+	}
+}
+
+func (a *heldAdmission) claimedSuspects(yield func(*step.Run) bool) {
+	for job := range a.suspects {
+		for _, run := range job.claimedSuspects() {
+			if !yield(run) {
+				return
+			}
+		}
+	}
+}
+
+// claimedSuspects returns the job's suspects that this pod is claiming or holds.
+func (job *heldJob) claimedSuspects() (runs []*step.Run) {
+	if job.change != nil {
+		for i := range job.change.effects.Start {
+			if run := &job.change.effects.Start[i]; run.Suspect() {
+				runs = append(runs, run)
+			}
+		}
+	}
+	for _, held := range job.runs {
+		if held.run.Suspect() {
+			runs = append(runs, &held.run)
+		}
+	}
+	return runs
+}
+
+// reportSuspect names a suspect before it starts, because the pod may not live to report its end.
+func (pod *Pod) reportSuspect(held *heldRun, now clock.Reading) {
+	event := pod.runEvent(EventSuspect, held, now.Store)
+	event.Err = fmt.Errorf("%d pods failed while they ran it", held.run.Takeovers)
+	pod.host.Emit(event)
 }

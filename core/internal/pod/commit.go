@@ -241,7 +241,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	op := pod.opOf(b, job, pending)
 	pod.commits.pendingClaims += pending.claims
 	pod.commits.earlyClaims += pending.early
-	pod.suspects.noteClaims(job, effects.Start)
+	pod.noteClaims(job, effects.Start, now)
 	job.change = pending
 	job.inFlight = true
 	pod.beginWrite(job, env)

@@ -7,6 +7,7 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -64,7 +65,7 @@ func (pod *Pod) postCompletion(held *heldRun, failed *Failure) {
 
 // callHandler runs the handler until the job's timeout or the task's deadline.
 func (pod *Pod) callHandler(held *heldRun) *Failure {
-	if held.spec.EveryPod != "" && pod.waitsForStuckHandlers(held.spec) { // such a run is claimed without this pod's admission
+	if held.spec.EveryPod != "" && admission.StuckLocally(held.spec, pod.opts.workers(), pod.runs.stuck.Load()) { // its claim needs no admission
 		return &Failure{Text: "the handler was not called, because earlier calls ignore their cancellation; restart this pod"}
 	}
 	pprof.SetGoroutineLabels(held.ctx)

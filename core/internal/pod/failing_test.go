@@ -83,8 +83,7 @@ func TestRetriesContinueIfEveryPodFails(t *testing.T) {
 	}
 }
 
-// With fewer tasks, the broken pod's random stripes could hold more than the allowed share.
-func TestFailingPodKeepsToItsShare(t *testing.T) { testFailingPodInBacklog(t, 600) }
+func TestFailingPodIsEjected(t *testing.T) { testFailingPodInBacklog(t, 600) }
 
 // The broken pod's share exceeds the number of tasks that a pod can set aside.
 func TestRelease_FailingPodInLargeBacklog(t *testing.T) { testFailingPodInBacklog(t, 36_000) }
@@ -104,12 +103,13 @@ func testFailingPodInBacklog(t *testing.T, tasks int) {
 		enqueueCopies(c, tasks, core.Task{ID: "t", Retry: core.Retry{Max: 4, Delay: 100 * time.Millisecond}})
 		time.Sleep(45 * time.Second) // the healthy workers need 30 s
 
+		const trials = 10
 		calls := map[string]int{}
 		for _, run := range c.Ran("") {
 			calls[run.Pod]++
 		}
-		if calls["a"]+calls["b"] != tasks || calls["broken"] > tasks*45/100 {
-			t.Errorf("handler calls for %d tasks: %v; want all on the healthy pods, and about a third on the broken one", tasks, calls)
+		if calls["a"]+calls["b"] != tasks || calls["broken"] > 4*tasks/60+trials {
+			t.Errorf("handler calls for %d tasks: %v; want all on the healthy pods, and a few for each worker of the broken one", tasks, calls)
 		}
 	})
 }
@@ -141,24 +141,18 @@ func TestRepairedPodTakesRetriesWhileTheOthersAreBusy(t *testing.T) {
 	})
 }
 
-func TestFailingPodLeavesJobsToBusyPods(t *testing.T) { testFailingPodBesideBusyPods(t, 100, 60) }
-
-// With 600 jobs, the variance is low enough to distinguish a share of one third from one half.
-func TestHeavy_FailingPodGetsAThirdOfTheJobs(t *testing.T) { testFailingPodBesideBusyPods(t, 600, 260) }
-
-// testFailingPodBesideBusyPods runs n jobs, of which the broken pod may get up to limit. The limit must
-// be at least five standard deviations above a third, because the assignment is random.
-func testFailingPodBesideBusyPods(t *testing.T, n, limit int) {
+func TestFailingPodLeavesJobsToBusyPods(t *testing.T) {
+	const n, trials = 100, 8
 	calls := runBesideBusyPods(t, n, 700*time.Millisecond, core.Misfire{})
-	if calls["[a]"]+calls["[b]"]+calls["[broken]"] != n || calls["[broken]"] > limit {
-		t.Errorf("jobs by their pods: %v; want each to run once, and about a third on the broken pod", calls)
+	if calls["[a]"]+calls["[b]"]+calls["[broken]"] != n || calls["[broken]"] > trials {
+		t.Errorf("jobs by their pods: %v; want each to run once, and only trials on the broken pod", calls)
 	}
 }
 
 // The healthy pods are full while the jobs are due, so the broken pod must claim each job in time.
 func TestFailingPodCausesNoMisfire(t *testing.T) {
 	const n = 40
-	for _, after := range []time.Duration{200 * time.Millisecond, 400 * time.Millisecond, 700 * time.Millisecond, time.Second} {
+	for _, after := range []time.Duration{200 * time.Millisecond, 400 * time.Millisecond, time.Second, 2 * time.Second} {
 		calls := runBesideBusyPods(t, n, 30*time.Second, core.Misfire{Mode: core.MisfireSkip, After: after})
 		if calls["[broken]"] != n {
 			t.Errorf("jobs with a misfire threshold of %v by their pods: %v; want each to run once", after, calls)
@@ -229,6 +223,31 @@ func TestBadTenantDoesNotIdleTheOnlyFreePod(t *testing.T) {
 		time.Sleep(45 * time.Second)
 		if n := len(c.Ran(flaky)); n != 2 {
 			t.Errorf("%s has had %d attempts, want 2", flaky, n)
+		}
+	})
+}
+
+// The busy pod never gets to try the bad tasks, so it counts as healthy throughout.
+func TestBadTasksDoNotEjectAllPodsBesideABusyOne(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(core.Options{Name: "busy", Concurrency: 1, Drain: -1}, clustertest.TakesAsNamed)
+		c.EnqueueSlow(1, time.Hour, core.Task{})
+		time.Sleep(time.Second)
+		for _, name := range []string{"a", "b"} {
+			c.Start(core.Options{Name: name, Concurrency: 4}, func(_ context.Context, run core.Run) error {
+				if strings.Contains(run.Job, "bad") {
+					return errBrokenPod
+				}
+				return nil
+			})
+		}
+		time.Sleep(2 * time.Second)
+		enqueueCopies(c, 300, core.Task{ID: "bad"})
+		time.Sleep(time.Second)
+		healthy := enqueueCopies(c, 30, core.Task{ID: "healthy"})
+		time.Sleep(30 * time.Second)
+		if n := countStarts(c, healthy...); n != len(healthy) {
+			t.Errorf("%d of %d healthy tasks have started", n, len(healthy))
 		}
 	})
 }

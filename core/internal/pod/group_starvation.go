@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
@@ -200,9 +201,8 @@ func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
 		if job.group == nil || job.turn != nil || job.awaitsStore() || !slices.ContainsFunc(job.state.Runs, queued) {
 			continue
 		}
-		class := classOf(job.spec)
-		for peer := range pod.fleet.view.Takers(class.queue, class.handler) {
-			if peer.ID != pod.session.id && peer.Status.Free > 0 && class.worksOn(peer) {
+		for peer := range pod.admission.HealthyPeers(admission.ClassOf(job.spec)) {
+			if peer.Status.Free > 0 {
 				job.taker = peer.ID
 				pod.groups.withdraw(job)
 				pod.jobs.timed.push(job, now.Store)

@@ -1,8 +1,8 @@
 package pod
 
 import (
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
 
@@ -47,14 +47,20 @@ func (pod *Pod) higherPriorityWaits(group *heldGroup, slot *groupSlot) bool {
 // A later task counts too if its pod is idle and able to run the offered one, because that pod requests
 // no further slot in the lane while it waits.
 func (pod *Pod) helperWaits(group *heldGroup, slot *groupSlot) bool {
-	class := classOf(slot.job.spec)
 	for rival := range group.record.Waiters(pod.groups.pod) {
 		since := rival.Waits[0]
-		helps := func(peer *fleet.Peer) bool {
-			return peer.ID == rival.Session && !peer.Status.Backlog && class.worksOn(peer)
-		}
-		if since <= slot.request.Since || lane.SameSlotPriority(since, slot.request.Since) && pod.hasPeer(class, helps) {
+		if since <= slot.request.Since || lane.SameSlotPriority(since, slot.request.Since) && pod.isIdleHelper(rival.Session, slot.job) {
 			return true
+		}
+	}
+	return false
+}
+
+// isIdleHelper reports whether another pod has no backlog, and can take a job's attempts.
+func (pod *Pod) isIdleHelper(session string, job *heldJob) bool {
+	for peer := range pod.admission.HealthyPeers(admission.ClassOf(job.spec)) {
+		if peer.ID == session {
+			return !peer.Status.Backlog
 		}
 	}
 	return false

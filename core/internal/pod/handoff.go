@@ -3,8 +3,12 @@ package pod
 import (
 	"bytes"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -16,14 +20,26 @@ func (pod *Pod) handOffRetry(job *heldJob, pending *change, now clock.Reading) {
 	if len(effects.Retries) == 0 || len(pending.state.Runs) != 1 || effects.Queue != "" || job.spec.WaitsInLane() {
 		return
 	}
-	run, class := &pending.state.Runs[0], classOf(job.spec)
-	if run.Due != effects.Due || !needsAdmission(job.spec) || !pod.prefersOtherPod(class, run.FailedOn()) {
+	run := &pending.state.Runs[0]
+	if run.Due != effects.Due || !admission.Applies(job.spec) || !pod.admission.PrefersOther(job.spec, run) {
 		return
 	}
-	assigned := pod.fleet.assigner.ForBucket(class.queue, assign.BucketOf(run.Due)).RankOf(job.rec.Stripe, pod.session.id) == 0
+	assigned := pod.fleet.assigner.ForBucket(job.spec.QueueName(), assign.BucketOf(run.Due)).RankOf(job.rec.Stripe, pod.session.id) == 0
 	if assigned || pod.keepsEntry(run.Due, now.Store) {
 		pending.handOffTo(pod.takerOf(job.spec, run))
 	}
+}
+
+// takerOf returns the session to which this pod leaves a run, or "" if there is none.
+func (pod *Pod) takerOf(spec *jobdef.Spec, run *step.Run) string {
+	return pod.fleet.view.TakerOf(&fleet.Handover{
+		From:     pod.session.id,
+		Queue:    spec.QueueName(),
+		Handler:  spec.QualifiedHandler(),
+		Group:    spec.Group,
+		Key:      keyspace.JobPrefix + spec.ID,
+		FailedOn: run.FailedOn(),
+	})
 }
 
 // handOffWaitingJob passes a job to the pod that releaseWaitingJobs has chosen, unless this pod has

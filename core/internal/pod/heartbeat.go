@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
@@ -69,6 +70,7 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		Lanes:             true,
 		Migrates:          true,
 		Monitors:          true,
+		Ejects:            true,
 	}
 	if status := pod.self.published.Load(); status != nil {
 		info.Running = status.busy
@@ -79,7 +81,8 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		info.Draining = status.claimsUntil != 0
 		info.ClaimsUntil = status.claimsUntil
 		info.Finishing = status.finishing
-		info.Failing = status.failing
+		info.SetFailures(status.admission.Failures)
+		info.Suspects = status.admission.Suspects
 		info.Isolating = status.isolating
 		info.NeededHelp = status.neededHelp
 	}
@@ -91,8 +94,8 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 	return info
 }
 
-// publishLoad records whether the pod is short of workers. A change triggers a heartbeat, so that
-// the other pods learn of it immediately.
+// publishLoad records whether the pod is short of workers. A change of that or of its admission
+// status triggers a heartbeat, so that the other pods learn of it immediately.
 func (pod *Pod) publishLoad(now clock.Reading) {
 	noWorker := pod.freeWorkers(now) <= 0
 	noBudget := pod.claimBudget(now) <= pod.workersKeptForSlots()
@@ -101,7 +104,7 @@ func (pod *Pod) publishLoad(now clock.Reading) {
 
 	// Briefly waiting for short runs to finish does not make the pod full.
 	jobsStalled := noBudget && pod.claims.overdue(now.Store)
-	tasksStalled := noWorker && pod.lanes.stalled(now.Mono) || pod.suspects.alone != nil
+	tasksStalled := noWorker && pod.lanes.stalled(now.Mono) || pod.isolating()
 	full := (jobsStalled || tasksStalled) && pod.session.id != "" && !pod.self.clockOff
 	backlog := pod.lanes.backlogged(now.Mono)
 	if backlog {
@@ -117,6 +120,11 @@ func (pod *Pod) publishLoad(now clock.Reading) {
 		pod.publishStatus()
 		pod.fleet.sessions.RequestHeartbeat()
 	}
+	if status := pod.admission.Status(); status != pod.self.admission {
+		pod.self.admission = status
+		pod.publishStatus()
+		pod.fleet.sessions.RequestHeartbeat()
+	}
 }
 
 func (pod *Pod) publishStatus() {
@@ -127,8 +135,8 @@ func (pod *Pod) publishStatus() {
 		full:        pod.self.full,
 		claimsUntil: pod.drainState.at,
 		finishing:   pod.finishingQueues(),
-		failing:     pod.failures.failing,
-		isolating:   pod.suspects.alone != nil,
+		admission:   pod.admission.Status(),
+		isolating:   pod.isolating(),
 		neededHelp:  pod.neededHelp(pod.lastWake),
 	})
 }
@@ -138,6 +146,7 @@ type selfReport struct {
 	published atomic.Pointer[podStatus]
 	flows     fleet.FlowMeter
 	activity  activityLog
+	admission *admission.Status // for which the pod has last requested a heartbeat
 	busySince clock.Micros
 	full      bool // all worker slots are in use
 	backlog   bool // see fleet.Info.Backlog
@@ -152,7 +161,7 @@ type podStatus struct {
 	busySince   clock.Micros
 	claimsUntil clock.Micros // 0 if the pod is not draining
 	finishing   []string     // see core.Pod.Finishing
-	failing     []string
+	admission   *admission.Status
 	isolating   bool
 	neededHelp  clock.Micros
 }

@@ -50,6 +50,7 @@ type heldRun struct {
 	class           holdClass      // key in runs.byClass
 	turn            *dispatch.Task // nil unless the run was claimed from a lane
 	early           bool           // see claimedEarly
+	claimed         time.Duration  // monotonic time at which the claim was committed
 	session         string         // session under which the run was claimed
 	owner           string         // session named in the record; a renewal updates it to the pod's current session
 	renewedUntil    clock.Micros   // when the claim expires

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
@@ -21,19 +22,12 @@ type laneOwners struct {
 	view   *fleet.View
 	self   string
 	silent []string // the sessions whose shares the pod helps with; see silentPods
-	shares map[taskClass]*dispatch.Share
+	shares map[admission.Class]*dispatch.Share
 	roles  []string // see rolesIn
 
 	// The dispatcher requests the same share several times for each task.
-	lastClass taskClass
+	lastClass admission.Class
 	lastShare *dispatch.Share
-}
-
-// A taskClass holds the properties of a task that decide which pods can run it.
-type taskClass struct{ queue, handler string }
-
-func classOf(spec *jobdef.Spec) taskClass {
-	return taskClass{spec.QueueName(), spec.QualifiedHandler()}
 }
 
 func (o *laneOwners) setView(view *fleet.View, self string) {
@@ -47,7 +41,7 @@ func (o *laneOwners) setView(view *fleet.View, self string) {
 
 // shareOf returns the pod's part of the tasks with the given queue and handler.
 func (o *laneOwners) shareOf(queue, handler string) *dispatch.Share {
-	class := taskClass{queue, handler}
+	class := admission.Class{Queue: queue, Handler: handler}
 	if o.lastShare != nil && class == o.lastClass {
 		return o.lastShare
 	}
@@ -62,12 +56,13 @@ func (o *laneOwners) shareOf(queue, handler string) *dispatch.Share {
 func (o *laneOwners) computeShare(queue, handler string) *dispatch.Share {
 	share := &dispatch.Share{Self: o.self, Runs: o.pod.supports(queue, handler), Owns: make([]bool, o.pod.stripes)}
 	share.Audience = o.view.Audience(queue, handler)
+	ejected := o.view.Ejected(queue, handler)
 	for peer := range o.view.Takers(queue, handler) {
 		if peer.ID == o.self {
 			continue
 		}
 		share.Takers = append(share.Takers, peer.ID)
-		if !peer.Status.Backlog {
+		if !peer.Status.Backlog && !slices.Contains(ejected, peer.ID) {
 			share.FreeWorkers += max(0, peer.Status.Free)
 			share.HasCapacity = true
 		}
@@ -83,13 +78,13 @@ func (o *laneOwners) computeShare(queue, handler string) *dispatch.Share {
 			continue
 		}
 		share.RunsElsewhere = true
-		if o.pod.canOwnLanes(&peer.Status) {
+		if o.pod.canOwnLanes(&peer.Status) && !slices.Contains(ejected, peer.ID) {
 			pod := assign.NewAssignee(peer.ID, assign.Version, assign.StickyPeriod{})
 			pod.Bypassed = o.view.Suspected(peer.ID) || slices.Contains(o.silent, peer.ID)
 			pods = append(pods, pod)
 		}
 	}
-	if share.Runs {
+	if share.Runs && !slices.Contains(ejected, o.self) {
 		share.Stripes = assign.New(assign.Key{Queue: queue, IgnoreSticky: true}, o.pod.stripes, pods).PrimaryStripes(o.self)
 	}
 	for _, stripe := range share.Stripes {
@@ -121,8 +116,7 @@ func (pod *Pod) hasHandler(name string) bool {
 // reassignLanes adapts the lanes to a new view of the cluster.
 func (pod *Pod) reassignLanes(now clock.Reading) {
 	lanes, view := &pod.lanes, pod.fleet.view
-	idle := !lanes.waiting() && len(pod.failures.failing) == 0
-	lanes.owners.silent = lanes.silent.update(view, pod.session.id, idle, now.Store)
+	lanes.owners.silent = lanes.silent.update(view, pod.session.id, !lanes.waiting(), now.Store)
 	lanes.owners.setView(view, pod.session.id)
 	if roles := pod.rolesIn(view, lanes.owners.silent); !slices.Equal(roles, lanes.owners.roles) {
 		lanes.owners.roles = roles
@@ -146,6 +140,9 @@ func (pod *Pod) rolesIn(view *fleet.View, silent []string) (roles []string) {
 		}
 		if view.Suspected(peer.ID) || slices.Contains(silent, peer.ID) {
 			role += " bypassed"
+		}
+		for _, failure := range view.Ejections(peer) {
+			roles = append(roles, peer.ID+" ejected "+failure.Queue+" "+failure.Handler)
 		}
 		roles = append(roles, role)
 	}

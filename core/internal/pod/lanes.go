@@ -72,7 +72,7 @@ func (pod *Pod) checkLaneScope(now clock.Reading) {
 
 // serveLanes gives the workers that no job needs to tasks.
 func (pod *Pod) serveLanes(now clock.Reading) {
-	if now.Mono >= pod.lanes.opensAt && pod.suspects.alone == nil {
+	if now.Mono >= pod.lanes.opensAt && !pod.isolating() {
 		pod.lanes.Assign(pod.workersForTasks(now))
 	}
 }

@@ -35,8 +35,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.checkSession(now)
 		pod.checkRuns(now)
 		pod.checkLaneScope(now)
-		pod.checkSuspects(now)
-		pod.checkAside(now)
+		pod.checkAdmission(now)
 		pod.checkBurst(now)
 		pod.serveLanes(now)
 		pod.commitReady(now)
@@ -176,6 +175,7 @@ func (pod *Pod) newSession(session storetype.Session, now clock.Reading) {
 	}
 	pod.session.id = session.ID
 	pod.session.claims = 0
+	pod.admission.SetView(pod.fleet.view, session.ID)
 	pod.session.end = pod.shared.openScope(pod.base, session.ID)
 	pod.env.Since = now.Store               // after a store outage, other pods need time to renew their claims
 	for _, held := range pod.runs.byClaim { // transfer the claims before the old session is declared dead
@@ -226,6 +226,7 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 	pod.fleet.view = view
 	pod.fleet.assigner.SetPods(view.Pods)
 	pod.shared.view.Store(view)
+	pod.admission.SetView(view, pod.session.id)
 	pod.reassignLanes(now)
 	pod.releaseWaitingJobs(now)
 	pod.resumeAfterListing(now)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
@@ -39,9 +40,11 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		stopDispatcher: make(chan struct{}),
 		fatal:          make(chan error, 1),
 		groups:         newHeldGroups(),
+		admission:      heldAdmission{Controller: admission.New(opts.workers())},
 		overrides:      heldOverrides{nextEnd: clock.Never},
 	}
 	pod.runs.stuck.Store(&fleet.Stuck{})
+	pod.self.admission = pod.admission.Status()
 	pod.allStripes = pod.newReader().stripes(0, stripes)
 	pod.lanes = newHeldLanes(pod)
 	pod.queueRates = newQueueRates(pod)

@@ -52,6 +52,7 @@ func (pod *Pod) setQueueRate(r *queueRate, override semaphore.Override) {
 	}
 	r.override = override
 	r.permits.Required = !override.Rate.IsZero()
+	pod.admission.SetQueueRate(r.queue, r.permits.Required)
 	r.giveBack(r.permits.Held)
 	r.stock = 0
 	r.turns = r.permits.Turns

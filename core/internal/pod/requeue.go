@@ -186,17 +186,12 @@ func (pod *Pod) release(job *heldJob, now clock.Reading) {
 }
 
 // nextTry returns when the pod tries again to claim a released entry, or 0 if it leaves that to the
-// sweep. A sweep could find a declined entry only after its misfire threshold.
+// sweep.
 func (pod *Pod) nextTry(job *heldJob, now clock.Reading) clock.Micros {
-	switch {
-	case job.due == 0 || job.lost || job.rec.Queue == keyspace.WaitingQueue || !pod.keepsEntry(job.due, now.Store):
+	if job.due <= now.Store || job.lost || job.rec.Queue == keyspace.WaitingQueue || !pod.keepsEntry(job.due, now.Store) {
 		return 0
-	case job.due > now.Store:
-		return job.due
-	case pod.leavesToBusyPod(job, now):
-		return job.declineEnd()
 	}
-	return 0
+	return job.due
 }
 
 // forget removes a job from the pod's job table and queues.

@@ -37,6 +37,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 		job:          job,
 		session:      session,
 		owner:        session,
+		claimed:      now.Mono,
 		renewedUntil: run.Due,
 		unaccepted:   step.IsUnaccepted(run.Claim),
 	}
@@ -227,7 +228,7 @@ func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Readi
 		return
 	}
 	if event.Type == step.EventFinished {
-		pod.failures.observe(held.spec, event.Kind, now.Mono)
+		pod.noteFinished(held, &event, now)
 		pod.self.activity.noteResult(held, &event)
 	}
 	job := held.job

@@ -39,8 +39,7 @@ type Pod struct {
 	overrides  heldOverrides
 	queueRates []*queueRate
 	lanes      heldLanes
-	failures   failureStreaks
-	suspects   suspectRuns
+	admission  heldAdmission
 	commits    commitState // batches in flight
 	drainState drainDeadline
 	self       selfReport

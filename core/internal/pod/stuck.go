@@ -49,6 +49,7 @@ func (pod *Pod) checkCancelledHandlers(now clock.Reading) {
 	}
 	runs.cancelled = kept
 	runs.stuck.Store(&stuck)
+	pod.admission.SetStuck(&stuck)
 
 	for _, held := range newlyStuck {
 		cause := context.Cause(held.ctx)

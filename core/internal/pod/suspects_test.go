@@ -13,6 +13,9 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
+// crashesToLose is the documented number of crashes that end a run.
+const crashesToLose = 6
+
 // runUntilCrash starts a pod on which the jobs named "poison" crash the process after a second, and
 // the others take the given time. It returns after the crash, or kills the pod after limit.
 func runUntilCrash(c *clustertest.Cluster, healthy, limit time.Duration) {
@@ -54,7 +57,7 @@ func TestOnlyTheRunThatCrashesPodsIsLost(t *testing.T) {
 					task.ID = poison
 					poison = enqueueCopies(c, 1, *task)[0]
 				}
-				for range 5 {
+				for range crashesToLose + 1 {
 					runUntilCrash(c, 4*time.Second, time.Minute)
 				}
 
@@ -79,10 +82,10 @@ func TestFailedAttemptKeepsSuspectsApart(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
-		retry := core.Retry{Max: 10, Delay: time.Minute}
+		retry := core.Retry{Max: 20, Delay: time.Minute}
 		healthy := enqueueCopies(c, 1, core.Task{ID: "healthy", Retry: retry})[0]
 		poison := enqueueCopies(c, 1, core.Task{ID: "poison", Retry: retry})[0]
-		for range 5 {
+		for range crashesToLose + 1 {
 			runUntilCrash(c, 4*time.Second, time.Minute)
 
 			store := c.Store.Connect()
@@ -108,12 +111,12 @@ func TestStreamOfCrashingTasksSparesAHealthyOne(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
 		healthy := enqueueCopies(c, 1, core.Task{ID: "healthy"})[0]
-		for i := range 5 {
+		for i := range crashesToLose + 1 {
 			enqueueCopies(c, 1, core.Task{ID: fmt.Sprint("poison", i), At: time.Now().Add(12 * time.Second), AtMostOnce: true})
 			runUntilCrash(c, 20*time.Second, time.Minute)
 		}
-		if n := c.Job(healthy).Counts; n.Succeeded != 1 || len(c.Ran(healthy)) != 4 {
-			t.Errorf("after %d attempts: %+v; want the fourth to succeed", len(c.Ran(healthy)), n)
+		if n := c.Job(healthy).Counts; n.Succeeded != 1 || len(c.Ran(healthy)) != crashesToLose {
+			t.Errorf("after %d attempts: %+v; want the last to succeed", len(c.Ran(healthy)), n)
 		}
 	})
 }
@@ -122,16 +125,18 @@ func TestLongRunsAfterOrdinaryCrashes(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
-		enqueueCopies(c, 10, core.Task{ID: "long"})
-		runUntilCrash(c, time.Hour, 2*time.Second)
-		runUntilCrash(c, time.Hour, 6*time.Second)
-		if n := len(c.Ran("")); n != 20 {
-			t.Fatalf("%d attempts after one crash, want all 10 tasks to run again at once", n)
+		const tasks, batch = 100, 32 // an eighth of the default workers
+		enqueueCopies(c, tasks, core.Task{ID: "long"})
+		for range 3 {
+			runUntilCrash(c, time.Hour, 10*time.Second)
+		}
+		if n := len(c.Ran("")); n != 3*tasks {
+			t.Fatalf("%d attempts after two crashes, want all %d tasks to run again at once", n, tasks)
 		}
 		enqueueCopies(c, 5, core.Task{ID: "new", At: time.Now().Add(10 * time.Second)})
 		runUntilCrash(c, time.Hour, 90*time.Second)
-		if n := len(c.Ran("")) - 20; n != 7 {
-			t.Errorf("%d attempts after the second crash, want the 5 new tasks and one suspect a minute", n)
+		if n := len(c.Ran("")) - 3*tasks; n != 5+2*batch {
+			t.Errorf("%d attempts after the third crash, want the 5 new tasks and %d suspects a minute", n, batch)
 		}
 	})
 }
@@ -141,7 +146,7 @@ func TestLastAttemptPausesOnlyOnePod(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
 		last := enqueueCopies(c, 1, core.Task{ID: "last"})[0]
-		for range 3 {
+		for range crashesToLose - 1 {
 			runUntilCrash(c, time.Hour, 7*time.Second)
 		}
 		for i := range 3 {
@@ -159,8 +164,8 @@ func TestLastAttemptPausesOnlyOnePod(t *testing.T) {
 				t.Fatalf("%s waited for %v", run.Job, wait)
 			}
 		}
-		if n := len(c.Ran(last)); n != 4 {
-			t.Errorf("the suspect has had %d attempts, want 4", n)
+		if n := len(c.Ran(last)); n != crashesToLose {
+			t.Errorf("the suspect has had %d attempts, want %d", n, crashesToLose)
 		}
 	})
 }
@@ -169,7 +174,7 @@ func TestLastAttemptPausesOnlyOnePod(t *testing.T) {
 func TestSnoozingSuspectDoesNotStallItsPod(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		snoozer := enqueueCopies(c, 1, core.Task{ID: "snoozer", Priority: 1})[0]
-		for range 3 {
+		for range crashesToLose - 1 {
 			runUntilCrash(c, time.Hour, 15*time.Second)
 		}
 		for range 110 {

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -30,9 +30,10 @@ type asideTasks struct {
 type asideTask struct {
 	*dispatch.Task
 
-	since time.Duration
-	spec  *jobdef.Spec // without the payload; nil if the pod cannot decode it
-	run   step.Run
+	since     time.Duration
+	spec      *jobdef.Spec // without the payload; nil if the pod cannot decode it
+	run       step.Run
+	jobFailed bool
 }
 
 func (a asideTask) returned() bool { return a.Stage() != dispatch.Aside || a.Since() != a.since }
@@ -40,41 +41,45 @@ func (a asideTask) returned() bool { return a.Stage() != dispatch.Aside || a.Sin
 // admitTurn reports whether a loaded task can be claimed now. If not, it moves the turn on.
 func (pod *Pod) admitTurn(job *heldJob, now clock.Reading) bool {
 	t := job.turn
-	if t.Guest() && pod.keepsToShare(job, now) {
-		pod.dropTurn(t)
-		return false
-	}
-
 	var run step.Run
 	if runs := job.state.Runs; len(runs) > 0 && runs[0].Claim == "" { // a claimed run must first be recovered; see declinesTakeover
 		run = runs[0]
 	}
-	decision := pod.admit(job.spec, &run, pod.timeLeftToOthers(t, job.spec, &run, now), now)
-	if decision == admitted || decision == prefersOther && pod.lanes.Count(dispatch.Aside) >= maxAsideByChoice {
+	verdict := pod.verdictOn(t, job.spec, &run, job.previousRunFailed(), now)
+	if verdict == admission.Start || verdict == admission.PreferOther && pod.lanes.Count(dispatch.Aside) >= maxAsideByChoice {
 		return !pod.isolate(job, &run, now)
 	}
-	pod.setAside(t, withoutPayload(job.spec), &run)
+	pod.setAside(t, withoutPayload(job.spec), &run, job.previousRunFailed())
 	return false
+}
+
+func (pod *Pod) verdictOn(t *dispatch.Task, spec *jobdef.Spec, run *step.Run, jobFailed bool, now clock.Reading) admission.Verdict {
+	return pod.admission.Admit(&admission.Attempt{
+		Spec:      spec,
+		Run:       run,
+		Waited:    pod.timeLeftToOthers(t, spec, run, now),
+		JobFailed: jobFailed,
+		Isolated:  pod.admission.isolation.turn == t,
+	}, now)
 }
 
 // timeLeftToOthers returns how long the other pods have had the chance to take an attempt. For an
 // offer while all of them are busy, that includes the wait before the offer, because the tasks of a
 // serial lane are offered one at a time and would each wait anew.
 func (pod *Pod) timeLeftToOthers(t *dispatch.Task, spec *jobdef.Spec, run *step.Run, now clock.Reading) time.Duration {
-	available := func(peer *fleet.Peer) bool { return !peer.Status.Backlog }
-	if t.Guest() && run.Attempt > 1 && !pod.hasPeer(classOf(spec), available) {
+	if t.Guest() && run.Attempt > 1 && !pod.lanes.owners.shareOf(spec.QueueName(), spec.QualifiedHandler()).HasCapacity {
 		return (now.Store - run.Due).Duration()
 	}
 	return now.Mono - t.FirstTurn()
 }
 
-func (pod *Pod) setAside(t *dispatch.Task, spec *jobdef.Spec, run *step.Run) {
+func (pod *Pod) setAside(t *dispatch.Task, spec *jobdef.Spec, run *step.Run, jobFailed bool) {
 	taker := ""
 	if spec != nil {
 		taker = pod.takerOf(spec, run)
 	}
 	pod.lanes.SetAside(t, taker)
-	pod.lanes.aside.list = append(pod.lanes.aside.list, asideTask{Task: t, since: t.Since(), spec: spec, run: *run})
+	pod.lanes.aside.list = append(pod.lanes.aside.list, asideTask{Task: t, since: t.Since(), spec: spec, run: *run, jobFailed: jobFailed})
 }
 
 // checkAside returns the tasks that the pod now admits to their lanes.
@@ -85,15 +90,17 @@ func (pod *Pod) checkAside(now clock.Reading) {
 	}
 	aside.checkAt = now.Mono + asideCheckInterval
 
-	suspectReturned := false // a second suspect would only be set aside again
+	var returned []int // the takeovers of the returned suspects; a second one of a batch could be set aside again
 	for i := range aside.list {
 		switch a := &aside.list[i]; {
 		case a.returned():
 		case now.Mono-a.since >= maxAsideTime:
 			pod.lanes.Cancel(a.Task)
-		case a.spec == nil, a.run.Suspect() && suspectReturned:
-		case pod.admit(a.spec, &a.run, pod.timeLeftToOthers(a.Task, a.spec, &a.run, now), now) == admitted:
-			suspectReturned = suspectReturned || a.run.Suspect()
+		case a.spec == nil, slices.Contains(returned, a.run.Takeovers):
+		case pod.verdictOn(a.Task, a.spec, &a.run, a.jobFailed, now) == admission.Start:
+			if a.run.Suspect() {
+				returned = append(returned, a.run.Takeovers)
+			}
 			pod.lanes.Cancel(a.Task)
 		}
 	}

@@ -64,17 +64,27 @@ func (pod *Pod) updateWatchFilter() {
 }
 
 // ownTopics returns the topics of the tasks that the pod owns or helps with. Handlers that the same
-// pods have are divided in the same way, so it computes a share for only one of them.
+// pods have are divided in the same way unless a pod is ejected, so it computes a share for only one of them.
 func (pod *Pod) ownTopics() (topics topic.Set) {
-	kinds := pod.fleet.view.Kinds()
+	view := pod.fleet.view
+	var ejected []string // handlers
+	for _, peer := range view.Eligible {
+		for _, failure := range view.Ejections(peer) {
+			ejected = append(ejected, failure.Handler)
+		}
+	}
+
+	kinds := view.Kinds()
 	var done [][]*fleet.Info
 	for name := range pod.handlers {
 		for handler := range jobdef.HandlerVariants(name) {
 			runners := slices.DeleteFunc(slices.Clone(kinds), func(kind *fleet.Info) bool { return !kind.ListsHandler(handler) })
-			if slices.ContainsFunc(done, func(other []*fleet.Info) bool { return slices.Equal(other, runners) }) {
-				continue
+			if !slices.Contains(ejected, handler) {
+				if slices.ContainsFunc(done, func(other []*fleet.Info) bool { return slices.Equal(other, runners) }) {
+					continue
+				}
+				done = append(done, runners)
 			}
-			done = append(done, runners)
 			for _, queue := range pod.opts.Queues {
 				share := pod.lanes.owners.shareOf(queue, handler)
 				topics |= lane.TopicsOf(share.Stripes, pod.stripes) | share.Helps[share.Self]

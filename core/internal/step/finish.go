@@ -70,13 +70,19 @@ func (state *State) nextAttempt(spec *jobdef.Spec, r *Run, kind OutcomeKind, res
 	if result.Uncounted && r.Cancel == "" && r.Attempt < maxAttempt/2 {
 		return result.At + after, true
 	}
-	n := r.Attempt - r.Takeovers - r.Uncounted // number of the next retry
 	retryable := kind == Failed || kind == TimedOut
-	if !retryable || result.Permanent || n > spec.Retry.Max {
+	if !retryable || result.Permanent || !r.HasRetryLeft(spec) {
 		return 0, false
 	}
-	return spec.RetryAt(r.Fire, n, result.At, after), true
+	return spec.RetryAt(r.Fire, r.nextRetry(), result.At, after), true
 }
+
+// nextRetry returns the number of the retry that would follow the current attempt.
+func (r *Run) nextRetry() int { return max(r.Attempt, 1) - r.Takeovers - r.Uncounted }
+
+// HasRetryLeft reports whether the retry policy allows another attempt after the current one. The zero
+// Run stands for a first attempt.
+func (r *Run) HasRetryLeft(spec *jobdef.Spec) bool { return r.nextRetry() <= spec.Retry.Max }
 
 // FailureIsFinal reports whether a run would end if its current attempt failed now.
 func (state *State) FailureIsFinal(spec *jobdef.Spec, r *Run, now clock.Micros) bool {
@@ -87,7 +93,7 @@ func (state *State) FailureIsFinal(spec *jobdef.Spec, r *Run, now clock.Micros) 
 // FailedOn returns the sessions on which the run's attempts have failed, oldest first. It returns nil
 // unless the run waits for the retry of a failure.
 func (r *Run) FailedOn() (sessions []string) {
-	if n := len(r.PastAttempts); r.Claim != "" || n == 0 || !r.PastAttempts[n-1].failed() {
+	if r.Claim != "" || r.lastFailure() == nil {
 		return nil
 	}
 	for i := range r.PastAttempts {
@@ -96,6 +102,26 @@ func (r *Run) FailedOn() (sessions []string) {
 		}
 	}
 	return sessions
+}
+
+// FailedLastOn reports whether the previous attempt has failed on the given session.
+func (r *Run) FailedLastOn(session string) bool {
+	failure := r.lastFailure()
+	return failure != nil && failure.Session == session
+}
+
+// FailedLastElsewhere reports whether the previous attempt has failed on another session.
+func (r *Run) FailedLastElsewhere(session string) bool {
+	failure := r.lastFailure()
+	return failure != nil && failure.Session != session
+}
+
+// lastFailure returns the previous attempt if it has failed, or else nil.
+func (r *Run) lastFailure() *PastAttempt {
+	if n := len(r.PastAttempts); n > 0 && r.PastAttempts[n-1].failed() {
+		return &r.PastAttempts[n-1]
+	}
+	return nil
 }
 
 func (t *PastAttempt) failed() bool { return t.Kind == Failed || t.Kind == TimedOut }

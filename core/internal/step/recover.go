@@ -11,10 +11,13 @@ import (
 // maxTakeovers is the maximum number of times that a run is taken over from a dead pod. The limit
 // stops a job that crashes its pod from crashing every pod in turn. A graceful shutdown does not
 // count.
-const maxTakeovers = 3
+const maxTakeovers = 5
 
-// Suspect reports whether the run has lost its pod more than once, so that it may be the cause (R49).
-func (r *Run) Suspect() bool { return r.Takeovers > 1 }
+// SuspectTakeovers is the number of takeovers from which a run is a suspect.
+const SuspectTakeovers = 3
+
+// Suspect reports whether the run has lost its pod so often that it may be the cause (R49).
+func (r *Run) Suspect() bool { return r.Takeovers >= SuspectTakeovers }
 
 // LastChance reports whether the run is lost if its pod dies again.
 func (r *Run) LastChance() bool { return r.Takeovers >= maxTakeovers }

@@ -1,0 +1,126 @@
+package admission
+
+import (
+	"cmp"
+	"iter"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/step"
+)
+
+// A backoff is a pause that doubles with each trial.
+type backoff struct{ first, longest time.Duration }
+
+func (b backoff) after(trials int) time.Duration {
+	const maxDoublings = 16 // prevents an overflow
+	return min(b.first<<min(trials, maxDoublings), b.longest)
+}
+
+// The pauses of an ejected pod between two trials (R47).
+const (
+	firstPause   = 5 * time.Second
+	longestPause = 10 * time.Minute
+
+	// These apply while all healthy pods are busy, because work then waits for the ejected pod's workers.
+	firstBusyPause   = time.Second
+	longestBusyPause = 30 * time.Second
+)
+
+// An ejection is a period in which the pod takes no attempts of a class, except for trials.
+type ejection struct {
+	since     clock.Micros // by the store's clock; 0 if the pod is not ejected
+	trials    int
+	pausedAt  time.Duration // when the ejection or the latest trial began
+	peersBusy bool
+	stalledAt time.Duration // since when the healthy pods have been busy without starting tasks; 0 if they are not
+	rejoined  bool          // the pod owns its share again, so that it finds an attempt for the next trial
+}
+
+func (e *ejection) ejected() bool { return e.since != 0 }
+
+func (e *ejection) beginTrial(now time.Duration) {
+	e.trials++
+	e.pausedAt = now
+	e.rejoined = false
+}
+
+// eject ejects a failing pod, if another pod is healthy.
+func (c *Controller) eject(class Class, h *health, now clock.Reading) {
+	h.ejection = ejection{since: now.Store, pausedAt: now.Mono}
+	c.reviewEjection(class, h, now.Mono)
+}
+
+// reviewEjection ends an ejection if no healthy pod is left, and otherwise prepares the next trial.
+func (c *Controller) reviewEjection(class Class, h *health, now time.Duration) {
+	healthy, busy, starting := 0, 0, false
+	for peer := range c.HealthyPeers(class) {
+		healthy++
+		starting = starting || peer.Status.Flows[class.Queue].Started > 0
+		if peer.Status.Busy() || peer.Status.Free <= 0 {
+			busy++
+		}
+	}
+	if healthy == 0 {
+		h.ejection = ejection{}
+		return
+	}
+	h.peersBusy = busy == healthy
+	h.stalledAt = cmp.Or(h.stalledAt, now)
+	if starting || !h.peersBusy {
+		h.stalledAt = 0
+	}
+	h.rejoined = now-h.pausedAt >= backoff{firstPause, longestPause}.after(h.trials)
+}
+
+// SetQueueRate records whether a queue has a rate.
+func (c *Controller) SetQueueRate(queue string, rated bool) {
+	c.ratedQueues = lazymap.Set(c.ratedQueues, queue, rated)
+}
+
+// needsTrial reports whether the pod is ejected for an attempt. While the healthy pods start nothing,
+// they cannot show whether the work is at fault, so the pod runs what it can fail without harm.
+func (c *Controller) needsTrial(h *health, spec *jobdef.Spec, run *step.Run, now time.Duration) bool {
+	if h == nil || !h.ejected() {
+		return false
+	}
+	stalled := h.stalledAt != 0 && now-h.stalledAt >= handoverWait
+	usesRate := !spec.GroupRate.IsZero() || c.ratedQueues[spec.QueueName()]
+	harmless := run.Attempt <= 1 && run.HasRetryLeft(spec) && !usesRate
+	return !stalled || !harmless
+}
+
+// trialTime returns from when an attempt can be the next trial. The best trial is likely to succeed on
+// a healthy pod, and can be retried if this pod is broken, so the other attempts wait longer.
+func (h *health) trialTime(a *Attempt) time.Duration {
+	pause := backoff{firstPause, longestPause}
+	if h.peersBusy {
+		pause = backoff{firstBusyPause, longestBusyPause}
+	}
+	at := h.pausedAt + pause.after(h.trials)
+
+	retry, final := len(a.Run.FailedOn()) > 0, !a.Run.HasRetryLeft(a.Spec)
+	switch group := a.Spec.Group; {
+	case a.JobFailed, retry && final:
+		return at + longestPause
+	case retry, final, h.groups[group], h.excused[group]:
+		return at + handoverWait
+	}
+	return at
+}
+
+// creditLongAttempts ends an ejection if an attempt has outlasted every failure by far. With handlers
+// of hours, a healthy pod would otherwise stay idle until its trial has ended.
+func (c *Controller) creditLongAttempts(now time.Duration, running iter.Seq2[*jobdef.Spec, time.Duration]) {
+	if !c.status.ejected() {
+		return
+	}
+	for spec, claimed := range running {
+		h := c.healthOf(spec)
+		if h != nil && h.ejected() && Applies(spec) && claimed >= h.began && now-claimed > 2*h.longest+time.Second {
+			h.endStreak(now)
+		}
+	}
+}

@@ -1,0 +1,42 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+)
+
+// An Ejection says that a pod leaves the attempts of a handler in a queue to the other pods, because its
+// own keep failing. The pod takes an occasional trial, and the ejection ends when one succeeds.
+type Ejection struct {
+	Queue   string    `json:"queue"`
+	Handler string    `json:"handler"`
+	Since   time.Time `json:"since"`
+}
+
+// EjectionFor returns the ejection that applies to a job, or nil.
+func (p *Pod) EjectionFor(job *Job) *Ejection {
+	definition := job.internal()
+	for i := range p.Ejections {
+		if e := &p.Ejections[i]; e.Queue == definition.QueueName() && e.Handler == definition.HandlerName() && job.EveryPod == "" {
+			return e
+		}
+	}
+	return nil
+}
+
+// DelaysSuspects reports whether SuspectsWait has a queue.
+func (p *Pod) DelaysSuspects(queue string) bool { return slices.Contains(p.SuspectsWait, queue) }
+
+// publicEjections omits the ejections whose trial is due, because no work waits for them.
+func publicEjections(failures []fleet.Failure) (ejections []Ejection) {
+	for _, failure := range failures {
+		if failure.Ejected != 0 && !failure.Trial {
+			handler, _ := jobdef.SplitHandler(failure.Handler)
+			ejections = append(ejections, Ejection{Queue: failure.Queue, Handler: handler, Since: failure.Ejected.Time()})
+		}
+	}
+	return ejections
+}
