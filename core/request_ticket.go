@@ -40,7 +40,13 @@ func (s *Scheduler) addTicket(ctx context.Context, req *request, op *Op) error {
 	if req.ticket == nil {
 		req.ticket = &sharedTicket{}
 	}
-	ticket, err := req.ticket.get(func() (clock.Micros, error) { return s.client.Ticket(ctx, req.next.Place.Rank) })
+	now := req.next.Place.Rank
+	ticket, err := req.ticket.get(func() (clock.Micros, error) { return s.client.Ticket(ctx, now) })
+	// A shared or contended ticket can be older than a start time that has only just passed. The task
+	// would then pass the earlier ones for which that time was still in the future.
+	for err == nil && ticket < req.minTicket && req.minTicket <= now {
+		ticket, err = s.client.Ticket(ctx, now)
+	}
 	if err != nil {
 		return req.wrap(fmt.Errorf("cannot reserve a place in the group's order: %w", err))
 	}

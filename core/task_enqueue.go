@@ -68,6 +68,9 @@ func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job, ti
 		Debounce: task.debounce(),
 	})
 	req.ticket = ticket
+	if !task.At.IsZero() {
+		req.minTicket = job.Schedule.Fixed()
+	}
 	err := s.request(ctx, req)
 	switch {
 	case errors.Is(err, ErrExists):

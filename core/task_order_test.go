@@ -278,3 +278,34 @@ func TestRetryTaskStartsAWaitingAttemptNow(t *testing.T) {
 		}
 	}
 }
+
+// The groups of a large batch share each ticket, so the last ones get it after the start time has passed.
+func TestOrderSurvivesAStartTimeThatPassesDuringTheBatch(t *testing.T) {
+	t.Parallel()
+	const groups = 600
+	for delay := 70 * time.Millisecond; delay <= 130*time.Millisecond; delay += 20 * time.Millisecond {
+		clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+			var tasks []core.Task
+			at := time.Now().Add(delay)
+			for i := range 2 * groups {
+				group := fmt.Sprint("g", i%groups)
+				tasks = append(tasks, core.Task{Handler: "work", ID: fmt.Sprint(group, "-", i/groups), Group: group, Ordered: true, At: at})
+			}
+			_, err := clientOf(c, &clustertest.DistantStore{Store: c.Store.Connect()}).EnqueueAll(t.Context(), tasks)
+			c.Must(err)
+			c.Start(core.Options{}, nil)
+			clock.Sleep(t.Context(), 5*time.Second)
+
+			started := map[string]bool{}
+			for _, run := range c.Ran("") {
+				if group, second := strings.CutSuffix(run.Job, "-1"); second && !started[group+"-0"] {
+					t.Fatalf("with a delay of %v, %s has passed its predecessor", delay, run.Job)
+				}
+				started[run.Job] = true
+			}
+			if len(started) != len(tasks) {
+				t.Errorf("%d of %d tasks have started", len(started), len(tasks))
+			}
+		})
+	}
+}
