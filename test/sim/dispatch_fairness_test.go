@@ -54,15 +54,6 @@ func (m *dispatchModel) checkFairness(starting *modelTask, p *modelPod) {
 	}
 }
 
-// forgetPasses is called when a frequent job starts. The job may have taken a worker that was given to
-// a lane, and that lane then loses its turn. If jobs leave only one worker to the tasks, the same lanes
-// can lose many turns, which is a known weakness of the engine.
-func (m *dispatchModel) forgetPasses(p *modelPod) {
-	for _, t := range m.open {
-		t.waits[p.index].passedBy = nil
-	}
-}
-
 // checkJobFairness checks at the start of a job that a burst of jobs shares the pod's workers with
 // tasks of a higher priority.
 func (m *dispatchModel) checkJobFairness(p *modelPod) {

@@ -98,8 +98,6 @@ func (d *dispatchSim) runJob(ctx context.Context, p *modelPod, run *core.Run) er
 	if j.inBurst {
 		d.lastBurstStart = time.Now()
 		d.checkJobFairness(p)
-	} else {
-		d.forgetPasses(p)
 	}
 
 	err := d.work(ctx, p, j.duration)

@@ -109,7 +109,6 @@
 //     or every few seconds with early claims, overlapping runs or a group.
 //   - Fairness: a pod does not keep starting the tasks of one group while another group of the queue,
 //     with at least that priority, gets no turn. A burst of jobs leaves workers to more urgent tasks.
-//     The count of turns starts again whenever a frequent job starts on the pod.
 //   - Limits: group limits, rates, concurrency, queue limits, reserved workers and holds are obeyed.
 //     So are the overrides that an operator sets, replaces, clears or lets expire: the limits, rates
 //     and holds of groups, and the rates of queues. The other properties apply under them too.

@@ -147,6 +147,12 @@ func (d *Dispatcher) Cancel(t *Task) {
 	}
 }
 
+// Preempt is like Cancel for a [Loaded] task whose worker a job has taken. The lane keeps its turn.
+func (d *Dispatcher) Preempt(t *Task) {
+	d.chooser.ReturnTurn(t.lane.contender)
+	d.Cancel(t)
+}
+
 // Bounds of the tasks that are set aside. Beyond them, the task's lane waits.
 const (
 	maxAside        = 10_000

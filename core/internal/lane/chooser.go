@@ -42,15 +42,16 @@ type queue[T any] struct {
 type Contender[T any] struct {
 	Fraction float64 // this pod's part of the lane's share of a rate
 
-	lane     T
-	queue    *queue[T]
-	ready    *readyLanes[T] // the heap for this kind of lane in queue
-	priority int
-	standing Standing
-	running  int
-	lastTurn int64
-	round    float64 // of the next turn, if the queue shares its starts
-	index    int     // position in ready; -1 if the lane is not ready
+	lane      T
+	queue     *queue[T]
+	ready     *readyLanes[T] // the heap for this kind of lane in queue
+	priority  int
+	standing  Standing
+	running   int
+	lastTurn  int64
+	priorTurn int64   // lastTurn before the latest turn
+	round     float64 // of the next turn, if the queue shares its starts
+	index     int     // position in ready; -1 if the lane is not ready
 }
 
 // A Standing orders the lanes of one priority.
@@ -133,6 +134,7 @@ func (c *Chooser[T]) Next(free, above int) (lane T, ok bool) {
 	chosen := q.first()
 	q.groupsNext = lazymap.Set(q.groupsNext, chosen.priority, chosen.ready == &q.plain)
 	c.turns++
+	chosen.priorTurn = chosen.lastTurn
 	chosen.lastTurn = c.turns
 	chosen.reservePermit()
 	c.count(chosen, 1)
@@ -204,6 +206,13 @@ func (q *queue[T]) first() *Contender[T] {
 func (c *Chooser[T]) Release(lane *Contender[T]) {
 	lane.releasePermit()
 	c.count(lane, -1)
+}
+
+// ReturnTurn puts a lane back at its place in the round, because a job has taken its worker. Otherwise
+// a periodic job could take the worker of the same lane in each round. Release must follow.
+func (*Chooser[T]) ReturnTurn(lane *Contender[T]) {
+	lane.lastTurn = lane.priorTurn
+	lane.queue.groupsNext[lane.priority] = lane.ready == &lane.queue.groups
 }
 
 // Start records that a worker which Next gave to a lane runs a task.

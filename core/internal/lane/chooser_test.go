@@ -25,6 +25,7 @@ type script struct {
 //	empty LANE                                          end that work
 //	free workers=                                       print the lanes that get the free workers
 //	finish LANE...                                      release one worker of each lane
+//	preempt LANE...                                     give one worker of each lane to a job
 //	cycle tasks=                                        run that many tasks one after another on one free worker
 func TestChooser(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -57,6 +58,11 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		s.lanes[name].Leave()
 	case "finish":
 		for _, arg := range d.CmdArgs {
+			s.chooser.Release(s.lanes[arg.Key])
+		}
+	case "preempt":
+		for _, arg := range d.CmdArgs {
+			s.chooser.ReturnTurn(s.lanes[arg.Key])
 			s.chooser.Release(s.lanes[arg.Key])
 		}
 	case "free":

@@ -32,7 +32,7 @@ func (pod *Pod) addTasks(b *batch, now clock.Reading) {
 		case now.Mono-t.Since() < stallThreshold:
 			return
 		default: // a job has taken the worker, and a more urgent task may need the next one
-			pod.lanes.Cancel(t)
+			pod.lanes.Preempt(t)
 		}
 	}
 }
