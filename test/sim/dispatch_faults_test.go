@@ -59,8 +59,8 @@ func (d *dispatchSim) stall(duration time.Duration) {
 	d.sleep(duration + dispatchTTL/2) // the pods renew their sessions before the next stall
 }
 
-// crash kills pods. After two crashes it shuts them down instead, because a run that has seen a
-// third crash may keep a whole pod idle.
+// crash kills pods. After three crashes it shuts them down instead, because the model does not know
+// the smaller batches of suspects.
 func (d *dispatchSim) crash(pods ...*modelPod) {
 	if d.crashes == suspectCrashes {
 		d.shutDown(pods...)

@@ -95,8 +95,7 @@ type modelPod struct {
 	freeSince  time.Time // since when the pod has had a worker for a job; zero if it has none
 	keptAt     time.Time // the latest time at which mayKeepAfterJobMiss was true
 	byQueue    map[string]*occupancy
-	streak     map[string]int           // consecutive failures, by handler
-	recovered  map[string]time.Time     // when a failing handler succeeded again
+	streaks    map[taskClass]failureStreak
 	missed     map[*modelLane]time.Time // see noteMissedSlot
 }
 
@@ -172,14 +171,9 @@ func (m *dispatchModel) end(t *modelTask, p *modelPod, revision int, err error) 
 	for _, o := range t.resources(p) {
 		o.release(m.turnover())
 	}
+	m.noteResult(t, p, err)
 	if err != nil {
-		p.streak[t.Handler]++
 		t.failedOn = append(t.failedOn, p.name)
-	} else {
-		if p.streak[t.Handler] >= failingStreak {
-			p.recovered[t.Handler] = t.ended
-		}
-		p.streak[t.Handler] = 0
 	}
 
 	switch {

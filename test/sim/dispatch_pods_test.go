@@ -26,7 +26,7 @@ func (d *dispatchSim) startPod(n int) {
 	p := &modelPod{
 		podConfig: d.pods[n], index: n, serving: true, dead: make(chan struct{}),
 		byQueue: map[string]*occupancy{core.DefaultQueue: {}, secondQueue: {}},
-		streak:  map[string]int{}, recovered: map[string]time.Time{}, missed: map[*modelLane]time.Time{},
+		streaks: map[taskClass]failureStreak{}, missed: map[*modelLane]time.Time{},
 	}
 	store := d.connect(p.name)
 	s, err := core.New(store, &core.Options{

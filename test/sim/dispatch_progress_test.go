@@ -18,13 +18,10 @@ const (
 	lostAfter       = 90 * time.Second
 	expiryTime      = 5 * time.Second // how long a task may block its group after its deadline
 
-	offerRepeat = 4 * time.Second // the longest interval at which an owner repeats an offer that a failing pod has declined
-
 	shrunkLanes = 16 // the lanes that a pod tracks with the feature small-lanes
 
 	// These exceptions are described in docs/guides/policies.md.
 	retryAvoidance = 3 * time.Second
-	failingStreak  = 3
 	suspectCrashes = 3
 	keptSlotTime   = 3 * time.Second // a second, and the longer wait after a missed slot
 )
@@ -185,9 +182,9 @@ func (m *dispatchModel) isReady(t *modelTask, p *modelPod, now time.Time) bool {
 		return false
 	case !p.serving, !slices.Contains(p.queues, t.Queue), !slices.Contains(p.handlers, t.Handler):
 		return false
-	case p.streak[t.Handler] >= failingStreak, now.Before(p.recovered[t.Handler].Add(offerRepeat)):
+	case p.mayBeEjected(t, now):
 		return false
-	case t.interrupted && m.crashes >= suspectCrashes: // the other crash may have followed a claim
+	case t.interrupted && m.crashes >= suspectCrashes: // the other crashes may have followed a claim
 		return false
 	}
 	return len(t.failedOn) == 0 || now.After(t.retryAt)
