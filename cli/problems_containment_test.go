@@ -63,9 +63,9 @@ func TestWhyAndDoctorExplainTheWaitBesideAnEjectedPod(t *testing.T) {
 		x.wait(5 * time.Second)
 		restartPod(x)
 		x.wait(5 * time.Second)
-		x.enqueue(100, core.Task{})
+		x.enqueue(100, core.Task{Retry: core.Retry{Max: -1}})
 		x.wait(5 * time.Minute)
-		x.enqueue(1, core.Task{ID: "new"})
+		x.enqueue(1, core.Task{ID: "new", Retry: core.Retry{Max: -1}})
 		x.wait(time.Second)
 
 		x.wantOutput("doctor", "it is ejected")

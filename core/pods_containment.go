@@ -30,10 +30,9 @@ func (p *Pod) EjectionFor(job *Job) *Ejection {
 // DelaysSuspects reports whether SuspectsWait has a queue.
 func (p *Pod) DelaysSuspects(queue string) bool { return slices.Contains(p.SuspectsWait, queue) }
 
-// publicEjections omits the ejections whose trial is due, because no work waits for them.
 func publicEjections(failures []fleet.Failure) (ejections []Ejection) {
 	for _, failure := range failures {
-		if failure.Ejected != 0 && !failure.Trial {
+		if failure.Ejected != 0 {
 			handler, _ := jobdef.SplitHandler(failure.Handler)
 			ejections = append(ejections, Ejection{Queue: failure.Queue, Handler: handler, Since: failure.Ejected.Time()})
 		}

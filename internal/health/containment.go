@@ -37,7 +37,7 @@ func queueList(queues []string) string {
 func (c *Cluster) withEjectedPods(failing []Problem) []Problem {
 	for i := range c.Pods {
 		pod := &c.Pods[i]
-		if len(pod.Ejections) == 0 || !isLive(pod, c.Now) || pod.Cordoned || pod.Draining {
+		if len(pod.Ejections) == 0 || !isLive(pod, c.Now) || pod.Cordoned || pod.Draining || !c.failedRecently(pod) {
 			continue
 		}
 		if known := slices.IndexFunc(failing, func(p Problem) bool { return p.Pod == pod }); known >= 0 {
@@ -52,6 +52,12 @@ func (c *Cluster) withEjectedPods(failing []Problem) []Problem {
 		failing = append(failing, p)
 	}
 	return failing
+}
+
+// failedRecently reports whether a pod's activity still shows failures. An ejection itself lasts until
+// the next trial, which never comes if the handler has no more work.
+func (c *Cluster) failedRecently(pod *core.Pod) bool {
+	return slices.ContainsFunc(c.Survey.Activity, func(a core.Activity) bool { return a.Session == pod.Session && a.Failed.Count > 0 })
 }
 
 func failingPodRemedy(pod *core.Pod) string {

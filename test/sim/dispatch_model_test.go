@@ -171,7 +171,7 @@ func (m *dispatchModel) end(t *modelTask, p *modelPod, revision int, err error) 
 	for _, o := range t.resources(p) {
 		o.release(m.turnover())
 	}
-	m.noteResult(t, p, err)
+	p.noteResult(t, err)
 	if err != nil {
 		t.failedOn = append(t.failedOn, p.name)
 	}

@@ -182,7 +182,7 @@ func (m *dispatchModel) isReady(t *modelTask, p *modelPod, now time.Time) bool {
 		return false
 	case !p.serving, !slices.Contains(p.queues, t.Queue), !slices.Contains(p.handlers, t.Handler):
 		return false
-	case p.mayBeEjected(t, now):
+	case p.avoids(t, now):
 		return false
 	case t.interrupted && m.crashes >= suspectCrashes: // the other crashes may have followed a claim
 		return false

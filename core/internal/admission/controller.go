@@ -46,6 +46,7 @@ type Attempt struct {
 	Due       clock.Micros  // of a job's fire time that has no run yet; otherwise 0
 	Waited    time.Duration // how long the pod has left the attempt to the others
 	JobFailed bool          // the job's previous run has failed
+	Offered   bool          // another pod owns the task
 	Isolated  bool          // the pod has stopped its other tasks for this attempt
 }
 
@@ -100,10 +101,10 @@ func (c *Controller) Admit(a *Attempt, now clock.Reading) Verdict {
 		return WaitSuspect
 	}
 
-	verdict := Start
-	if h := c.healthOf(a.Spec); c.needsTrial(h, a.Spec, a.Run, now.Mono) && now.Mono < h.trialTime(a) {
+	verdict, h := Start, c.healthOf(a.Spec)
+	if c.needsTrial(h, a.Spec, a.Run, now.Mono) && now.Mono < h.trialTime(a) {
 		verdict = WaitEjected
-	} else if a.Waited < handoverWait && c.PrefersOther(a.Spec, a.Run) {
+	} else if a.Waited < handoverWait && (c.PrefersOther(a.Spec, a.Run) || c.passesGroupOn(a, h)) {
 		verdict = PreferOther
 	}
 	if verdict != Start && a.cannotWait(now.Store) {
@@ -121,6 +122,21 @@ func (c *Controller) PrefersOther(spec *jobdef.Spec, run *step.Run) bool {
 	class, h := ClassOf(spec), c.healthOf(spec)
 	for peer := range c.peers(class) {
 		if h != nil && h.failing || !peer.Status.Fails(class.Queue, class.Handler) {
+			return true
+		}
+	}
+	return false
+}
+
+// passesGroupOn reports whether the pod owns a task whose group keeps failing here, and a healthy pod
+// could take it. That pod does not pass it on again, so a group that fails everywhere is not delayed.
+func (c *Controller) passesGroupOn(a *Attempt, h *health) bool {
+	if h == nil || h.ejected() || a.Offered || !h.groups.isFailing(a.Spec.Group) || !a.Spec.WaitsInLane() {
+		return false
+	}
+	class := ClassOf(a.Spec)
+	for peer := range c.HealthyPeers(class) {
+		if !isStalled(peer, class.Queue) {
 			return true
 		}
 	}

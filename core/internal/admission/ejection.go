@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -21,7 +22,7 @@ func (b backoff) after(trials int) time.Duration {
 
 // The pauses of an ejected pod between two trials (R47).
 const (
-	firstPause   = 5 * time.Second
+	firstPause   = 20 * time.Second
 	longestPause = 10 * time.Minute
 
 	// These apply while all healthy pods are busy, because work then waits for the ejected pod's workers.
@@ -55,12 +56,14 @@ func (c *Controller) eject(class Class, h *health, now clock.Reading) {
 
 // reviewEjection ends an ejection if no healthy pod is left, and otherwise prepares the next trial.
 func (c *Controller) reviewEjection(class Class, h *health, now time.Duration) {
-	healthy, busy, starting := 0, 0, false
+	healthy, busy, stalled := 0, 0, 0
 	for peer := range c.HealthyPeers(class) {
 		healthy++
-		starting = starting || peer.Status.Flows[class.Queue].Started > 0
-		if peer.Status.Busy() || peer.Status.Free <= 0 {
+		if isBusy(peer) {
 			busy++
+		}
+		if isStalled(peer, class.Queue) {
+			stalled++
 		}
 	}
 	if healthy == 0 {
@@ -69,10 +72,17 @@ func (c *Controller) reviewEjection(class Class, h *health, now time.Duration) {
 	}
 	h.peersBusy = busy == healthy
 	h.stalledAt = cmp.Or(h.stalledAt, now)
-	if starting || !h.peersBusy {
+	if stalled < healthy {
 		h.stalledAt = 0
 	}
 	h.rejoined = now-h.pausedAt >= backoff{firstPause, longestPause}.after(h.trials)
+}
+
+func isBusy(peer *fleet.Peer) bool { return peer.Status.Busy() || peer.Status.Free <= 0 }
+
+// isStalled reports whether a pod is busy, and has not started any task of a queue recently.
+func isStalled(peer *fleet.Peer, queue string) bool {
+	return isBusy(peer) && peer.Status.Flows[queue].Started == 0
 }
 
 // SetQueueRate records whether a queue has a rate.
@@ -102,10 +112,10 @@ func (h *health) trialTime(a *Attempt) time.Duration {
 	at := h.pausedAt + pause.after(h.trials)
 
 	retry, final := len(a.Run.FailedOn()) > 0, !a.Run.HasRetryLeft(a.Spec)
-	switch group := a.Spec.Group; {
-	case a.JobFailed, retry && final:
-		return at + longestPause
-	case retry, final, h.groups[group], h.excused[group]:
+	switch {
+	case retry && final:
+		return at + longestBusyPause
+	case retry, final, a.JobFailed, h.groups.hasFailed(a.Spec.Group):
 		return at + handoverWait
 	}
 	return at
@@ -119,8 +129,11 @@ func (c *Controller) creditLongAttempts(now time.Duration, running iter.Seq2[*jo
 	}
 	for spec, claimed := range running {
 		h := c.healthOf(spec)
-		if h != nil && h.ejected() && Applies(spec) && claimed >= h.began && now-claimed > 2*h.longest+time.Second {
+		if h != nil && h.ejected() && Applies(spec) && claimed >= h.began && h.outlasts(now-claimed) {
 			h.endStreak(now)
 		}
 	}
 }
+
+// outlasts reports whether an attempt of the given duration has run much longer than any failure.
+func (h *health) outlasts(duration time.Duration) bool { return duration > 2*h.longest+time.Second }

@@ -12,22 +12,20 @@ import (
 const FailingAfter = 3
 
 // A success after a class was failing suggests that the tasks were at fault, and not the pod. For
-// doubtPeriod, the class then counts as failing only after nothing but failures for doubtfulStreak.
+// doubtPeriod, the class then counts as failing only after nothing but failures for doubtfulStreak,
+// and the failures of groups that are known to fail here do not count.
 const (
 	doubtPeriod    = 10 * time.Minute
 	doubtfulStreak = 10 * time.Second
 )
-
-// maxStreakGroups bounds the groups that a streak remembers.
-const maxStreakGroups = 1000
 
 // A health holds what the recent attempts of one class say about the pod. All times are monotonic.
 type health struct {
 	streak
 
 	doubtUntil time.Duration
-	excused    map[string]bool // the groups of the streak that caused the doubt, until they succeed here
-	longest    time.Duration   // the duration of the longest failed attempt
+	groups     groupFailures
+	longest    time.Duration // the duration of the longest failed attempt
 }
 
 // A streak consists of the failures since the latest success.
@@ -36,7 +34,6 @@ type streak struct {
 
 	failures int           // those that have no other explanation
 	began    time.Duration // when the first of them was claimed
-	groups   map[string]bool
 	failing  bool
 }
 
@@ -58,7 +55,7 @@ func (c *Controller) Succeeded(spec *jobdef.Spec, claimed time.Duration, now clo
 	}
 	wasFailing := h.failing
 	h.endStreak(now.Mono)
-	delete(h.excused, spec.Group)
+	delete(h.groups.byName, spec.Group)
 	if wasFailing {
 		c.updateStatus()
 	}
@@ -67,7 +64,6 @@ func (c *Controller) Succeeded(spec *jobdef.Spec, claimed time.Duration, now clo
 func (h *health) endStreak(now time.Duration) {
 	if h.failing {
 		h.doubtUntil = now + doubtPeriod
-		h.excused = h.groups
 	}
 	h.streak = streak{}
 }
@@ -82,13 +78,16 @@ func (c *Controller) Failed(a *Attempt, claimed time.Duration, now clock.Reading
 		c.health = lazymap.Set(c.health, class, &health{})
 	}
 	h := c.health[class]
-	h.longest = max(h.longest, now.Mono-claimed)
-	if group := a.Spec.Group; group != "" && len(h.groups) < maxStreakGroups {
-		h.groups = lazymap.Set(h.groups, group, true)
+	duration := now.Mono - claimed
+	if h.outlasts(duration) { // the attempt may have been taken for a success
+		h.doubtUntil = 0
 	}
+	h.longest = max(h.longest, duration)
 
 	before := h.streak
-	if explained := a.JobFailed || a.Run.FailedLastElsewhere(c.self) || h.excused[a.Spec.Group]; !explained {
+	badGroup := now.Mono < h.doubtUntil && h.groups.isFailing(a.Spec.Group)
+	h.groups.add(a.Spec.Group, now.Mono)
+	if explained := a.JobFailed || a.Run.FailedLastElsewhere(c.self) || badGroup; !explained {
 		h.countFailure(claimed, now.Mono)
 	}
 	if h.failing && !h.ejected() {
@@ -115,11 +114,8 @@ func (c *Controller) reviewHealth(now time.Duration) {
 		if h.ejected() {
 			c.reviewEjection(class, h, now)
 		}
-		if now < h.doubtUntil {
-			continue
-		}
-		h.excused = nil
-		if h.failures == 0 {
+		h.groups.prune(now)
+		if now >= h.doubtUntil && h.failures == 0 && len(h.groups.byName) == 0 {
 			delete(c.health, class)
 		}
 	}

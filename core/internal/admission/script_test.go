@@ -63,6 +63,7 @@ type scriptAttempt struct {
 //	failed-on=(POD…)             earlier attempts that have failed
 //	crashes=                     earlier attempts that were lost, before those that have failed
 //	waited=                      how long the pod has left the attempt to the others
+//	offered                      another pod owns the task
 //	deadline=                    the time until the task's deadline
 //	job [job-failed] [skip-in=]  a fire time of a job, which may be about to be skipped as a misfire
 func TestScripts(t *testing.T) {
@@ -164,7 +165,7 @@ func (s *script) newAttempt(t *testing.T, d *datadriven.TestData, name string) *
 	if d.HasArg("deadline") {
 		job.Deadline = s.now.Store.Time().Add(argument[time.Duration](t, d, "deadline"))
 	}
-	attempt := admission.Attempt{Waited: argument[time.Duration](t, d, "waited"), JobFailed: d.HasArg("job-failed")}
+	attempt := admission.Attempt{Waited: argument[time.Duration](t, d, "waited"), JobFailed: d.HasArg("job-failed"), Offered: d.HasArg("offered")}
 	if d.HasArg("job") {
 		job.ID = name
 		job.Schedule = schedule.Every(time.Minute)

@@ -251,3 +251,56 @@ func TestBadTasksDoNotEjectAllPodsBesideABusyOne(t *testing.T) {
 		}
 	})
 }
+
+// The busy pod never gets to run the jobs, so the idle one is ejected, and has only failed jobs for its trials.
+func TestJobsResumeAfterAnOutageBesideABusyPod(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(core.Options{Name: "busy", Concurrency: 1, Drain: -1}, clustertest.TakesAsNamed)
+		c.EnqueueSlow(1, time.Hour, core.Task{})
+		time.Sleep(time.Second)
+		repaired := time.Now().Add(15 * time.Second)
+		c.Start(core.Options{Name: "idle"}, func(context.Context, core.Run) error {
+			if time.Now().Before(repaired) {
+				return errBrokenPod
+			}
+			return nil
+		})
+		ids := []string{"first", "second", "third"}
+		for _, id := range ids {
+			c.Put(core.Job{ID: id, Handler: "work", Schedule: core.Every(10 * time.Second)})
+		}
+		time.Sleep(time.Until(repaired) + time.Minute)
+		for _, id := range ids {
+			if n := c.Job(id).Counts; n.Succeeded < 4 {
+				t.Errorf("%s in the minute after the repair: %+v", id, n)
+			}
+		}
+	})
+}
+
+// The broken pod completes the job, so it is never ejected for long.
+func TestPodThatFailsOnlyTasksStarvesNoTenant(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		for _, name := range []string{"a", "b", "broken"} {
+			c.Start(core.Options{Name: name}, func(_ context.Context, run core.Run) error {
+				if run.Pod == "broken" && run.Job != "job" {
+					return errBrokenPod
+				}
+				time.Sleep(time.Second / 10)
+				return nil
+			})
+		}
+		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Second)})
+		time.Sleep(2 * time.Second)
+		var last []string
+		for i := range 12 {
+			group := fmt.Sprint("tenant", i)
+			ids := enqueueCopies(c, 50, core.Task{ID: group, Group: group, Ordered: true, Retry: core.Retry{Delay: 5 * time.Second}})
+			last = append(last, ids[len(ids)-1])
+		}
+		time.Sleep(time.Minute) // on the broken pod, a tenant would need over four
+		if n := countStarts(c, last...); n < len(last) {
+			t.Errorf("only %d of %d tenants have reached their last task", n, len(last))
+		}
+	})
+}

@@ -59,6 +59,7 @@ func (pod *Pod) verdictOn(t *dispatch.Task, spec *jobdef.Spec, run *step.Run, jo
 		Run:       run,
 		Waited:    pod.timeLeftToOthers(t, spec, run, now),
 		JobFailed: jobFailed,
+		Offered:   t.Guest(),
 		Isolated:  pod.admission.isolation.turn == t,
 	}, now)
 }
