@@ -55,3 +55,15 @@ func (p *modelPod) avoids(t *modelTask, now time.Time) bool {
 		return streak.failures >= failingStreak || now.Before(streak.recovered.Add(offerRepeat))
 	})
 }
+
+// noteEjections applies the loose bound while a pod may be ejected, because its lanes then change their
+// owner before and after each trial.
+func (m *dispatchModel) noteEjections(now time.Time) {
+	for _, p := range m.live {
+		for class, streak := range p.streaks {
+			if class.group == "" && streak.failures >= failingStreak {
+				m.ejectedUntil = now.Add(recoveryTime)
+			}
+		}
+	}
+}

@@ -32,6 +32,7 @@ type dispatchModel struct {
 	stalledUntil   time.Time
 	blockedUntil   time.Time // no progress is required before this time
 	disturbedUntil time.Time // the loose bound applies to waits that begin before this time
+	ejectedUntil   time.Time // the same, because of an ejection
 	crowdedUntil   time.Time // the same for crowdedBound
 	lastStart      time.Time
 	lastBurstStart time.Time

@@ -45,7 +45,7 @@ func (m *dispatchModel) startBound(since time.Time) time.Duration {
 	switch {
 	case m.on["silent-loss"]:
 		bound += silentLossBound
-	case m.on["reported-loss"], since.Before(m.disturbedUntil):
+	case m.on["reported-loss"], since.Before(m.disturbedUntil), since.Before(m.ejectedUntil):
 		bound += disturbedBound
 	}
 	return bound
@@ -84,6 +84,7 @@ func (m *dispatchModel) checkProgress() {
 	if m.exceedsMemory() {
 		m.crowdedUntil = now.Add(recoveryTime)
 	}
+	m.noteEjections(now)
 	var expired []*modelTask
 	for _, t := range m.open {
 		if !t.Deadline.IsZero() && now.Sub(t.Deadline) > expiryTime {

@@ -22,11 +22,12 @@ type offerState struct {
 	takeAt time.Duration // when this pod may take the guest
 	order  time.Duration // sorts the guests of a lane
 
-	leftUntil time.Duration // until when the owner prefers the later tasks of the lane
-	taker     string        // see Offer.To
-	interval  time.Duration // between two offers; 0 before the first
-	repeatAt  time.Duration
-	widenAt   time.Duration
+	leftUntil  time.Duration // until when the owner prefers the later tasks of the lane
+	taker      string        // see Offer.To
+	keepsPlace bool          // see Dispatcher.PassOn
+	interval   time.Duration // between two offers; 0 before the first
+	repeatAt   time.Duration
+	widenAt    time.Duration
 }
 
 // ensureOffer returns the state of the task's offers. It is allocated on first use, because most tasks
@@ -80,8 +81,8 @@ func (d *Dispatcher) HandleOffer(offer *Offer) {
 	if l == nil || len(l.guests) >= maxGuests {
 		return
 	}
-	if o.Ordered && len(l.aside) > 0 && l.aside[0].Guest() { // the owner has moved on
-		d.setStage(l.aside[0], Gone)
+	if i := slices.IndexFunc(l.aside, func(t *Task) bool { return t.Guest() && t.gates() }); i >= 0 { // the owner has moved on
+		d.setStage(l.aside[i], Gone)
 	}
 	t := d.newTask(l, o)
 	t.shared = true

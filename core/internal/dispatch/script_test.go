@@ -28,6 +28,7 @@ type script struct {
 	workers  int
 	running  map[string]*dispatch.Task
 	declined string // the key of a task that the pod does not admit
+	passesOn bool
 	earlier  map[string]dispatch.Observation
 
 	delayed  string         // the key of a task whose next claim gets no response
@@ -46,7 +47,7 @@ type script struct {
 //	offer TASK [urgent] [to=]           receive an offer from the pod "owner"
 //	scan TASK [stale]                   find the task's record, or its previous version, in a scan
 //	miss TASK                           omit a task from the next page, as if it were committed during the read
-//	decline TASK                        never admit a task
+//	decline TASK [pass-on]              never admit a task; with pass-on, it keeps its place
 //	delay TASK                          leave the next claim of a task in flight
 //	reject TASK                         fail that claim, and leave the record unchanged
 //	shard down|up                       fail the reads of lanes, or stop doing so
@@ -126,6 +127,7 @@ func (s *script) apply(t *testing.T, d *datadriven.TestData) {
 		s.missed = key
 	case "decline":
 		s.declined = key
+		s.passesOn = d.HasArg("pass-on")
 	case "delay":
 		s.delayed = key
 	case "reject":
@@ -250,6 +252,10 @@ func (s *script) settle() {
 }
 
 func (s *script) claim(task *dispatch.Task) {
+	if task.Key() == s.declined && s.passesOn {
+		s.dispatcher.PassOn(task, "")
+		return
+	}
 	if task.Key() == s.declined {
 		s.dispatcher.SetAside(task, "")
 		return

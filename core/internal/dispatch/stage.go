@@ -44,10 +44,14 @@ func (c *stageCounts) preparing() int { return c[Loading] + c[Loaded] + c[Held] 
 func (c *stageCounts) claimed() int { return c[Claiming] + c[Running] + c[Finished] }
 
 // gates reports whether a task that has left the head still blocks the later tasks. An ordered task
-// does so until its result is stored, and another serial task until it has started.
+// does so until its result is stored, and another serial task until it has started or is set aside
+// without its place.
 func (t *Task) gates() bool {
 	if t.ordered && !simswitch.BreakOrderedGate {
 		return t.stage > Waiting
+	}
+	if t.stage == Aside {
+		return t.offer.keepsPlace
 	}
 	return t.serial() && t.stage >= Loading && t.stage < Running
 }

@@ -162,12 +162,19 @@ const (
 // SetAside ends the turn of a task that must not start on this pod, and offers the task to the
 // others, starting with the session taker. The lane continues unless the task is ordered. The task
 // returns to the lane when it changes, or with Cancel.
-func (d *Dispatcher) SetAside(t *Task, taker string) {
+func (d *Dispatcher) SetAside(t *Task, taker string) { d.setAside(t, taker, false) }
+
+// PassOn is like SetAside for a task that another pod is expected to start. The later tasks of a serial
+// lane wait for it.
+func (d *Dispatcher) PassOn(t *Task, taker string) { d.setAside(t, taker, t.serial()) }
+
+func (d *Dispatcher) setAside(t *Task, taker string, keepsPlace bool) {
 	l := t.lane
 	if d.stages[Aside] >= maxAside || l.id.Group != "" && len(l.aside) >= maxAsideInGroup {
 		d.postpone(t)
 	} else {
 		t.ensureOffer().taker = taker
+		t.offer.keepsPlace = keepsPlace
 		t.repeatOffer()
 		d.setStage(t, Aside)
 	}

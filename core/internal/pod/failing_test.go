@@ -304,3 +304,36 @@ func TestPodThatFailsOnlyTasksStarvesNoTenant(t *testing.T) {
 		}
 	})
 }
+
+func TestSerialGroupKeepsItsOrderBesideABrokenPod(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		for _, name := range []string{"a", "b", "c", "broken"} {
+			store := &clustertest.DistantStore{Store: c.Store.Connect()}
+			c.StartWith(store, core.Options{Name: name}, func(_ context.Context, run core.Run) error {
+				if run.Pod == "broken" && run.Job != "job" {
+					return errBrokenPod
+				}
+				return nil
+			})
+		}
+		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Second)})
+		time.Sleep(2 * time.Second)
+		var groups [][]string
+		for i := range 16 {
+			group := fmt.Sprint("tenant", i)
+			groups = append(groups, enqueueCopies(c, 30, core.Task{ID: group, Group: group, At: time.Now().Add(5 * time.Second)}))
+		}
+		time.Sleep(time.Minute)
+
+		for _, ids := range groups {
+			var previous time.Time
+			for _, id := range ids {
+				runs := c.Ran(id)
+				if len(runs) == 0 || runs[0].At.Before(previous) {
+					t.Fatalf("%s has not started in its turn; it ran on %v", id, podsOf(c, id))
+				}
+				previous = runs[0].At
+			}
+		}
+	})
+}

@@ -45,12 +45,12 @@ func (pod *Pod) holdTask(t *dispatch.Task, now clock.Reading) *heldJob {
 	case loaded.spec == nil && t.Lane().Group == "":
 		pod.dropTurn(t)
 	case loaded.spec == nil: // a read of the group's lane would find it again at once
-		pod.setAside(t, nil, &step.Run{}, false)
+		pod.setAside(t, nil)
 	case held != nil && held.turn == t:
 		held.spec = loaded.spec // see refuseTurn
 		return held
 	case held != nil && len(held.runs) > 0: // a handler has outlived its claim, and must not block the lane
-		pod.setAside(t, withoutPayload(loaded.spec), &step.Run{}, false)
+		pod.setAside(t, withoutPayload(loaded.spec))
 	case held != nil:
 		pod.lanes.Settle(t, new(loaded.observation(now.Store)))
 	default:

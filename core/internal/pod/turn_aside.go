@@ -36,6 +36,11 @@ type asideTask struct {
 	jobFailed bool
 }
 
+func (a *asideTasks) add(task asideTask) {
+	task.since = task.Since()
+	a.list = append(a.list, task)
+}
+
 func (a asideTask) returned() bool { return a.Stage() != dispatch.Aside || a.Since() != a.since }
 
 // admitTurn reports whether a loaded task can be claimed now. If not, it moves the turn on.
@@ -49,7 +54,13 @@ func (pod *Pod) admitTurn(job *heldJob, now clock.Reading) bool {
 	if verdict == admission.Start || verdict == admission.PreferOther && pod.lanes.Count(dispatch.Aside) >= maxAsideByChoice {
 		return !pod.isolate(job, &run, now)
 	}
-	pod.setAside(t, withoutPayload(job.spec), &run, job.previousRunFailed())
+	spec := withoutPayload(job.spec)
+	if firstAttempt := len(job.state.Runs) == 0 || job.state.Runs[0].Fresh(); firstAttempt && verdict != admission.WaitStuck {
+		pod.lanes.PassOn(t, pod.takerOf(spec, &run))
+	} else {
+		pod.lanes.SetAside(t, pod.takerOf(spec, &run))
+	}
+	pod.lanes.aside.add(asideTask{Task: t, spec: spec, run: run, jobFailed: job.previousRunFailed()})
 	return false
 }
 
@@ -74,13 +85,14 @@ func (pod *Pod) timeLeftToOthers(t *dispatch.Task, spec *jobdef.Spec, run *step.
 	return now.Mono - t.FirstTurn()
 }
 
-func (pod *Pod) setAside(t *dispatch.Task, spec *jobdef.Spec, run *step.Run, jobFailed bool) {
+// setAside sets aside a task that the pod cannot claim for another reason than admission. spec may be nil.
+func (pod *Pod) setAside(t *dispatch.Task, spec *jobdef.Spec) {
 	taker := ""
 	if spec != nil {
-		taker = pod.takerOf(spec, run)
+		taker = pod.takerOf(spec, &step.Run{})
 	}
 	pod.lanes.SetAside(t, taker)
-	pod.lanes.aside.list = append(pod.lanes.aside.list, asideTask{Task: t, since: t.Since(), spec: spec, run: *run, jobFailed: jobFailed})
+	pod.lanes.aside.add(asideTask{Task: t, spec: spec})
 }
 
 // checkAside returns the tasks that the pod now admits to their lanes.
