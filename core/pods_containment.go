@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/fleet"
@@ -18,17 +17,17 @@ type Ejection struct {
 
 // EjectionFor returns the ejection that applies to a job, or nil.
 func (p *Pod) EjectionFor(job *Job) *Ejection {
+	if len(p.Ejections) == 0 || job.EveryPod != "" {
+		return nil
+	}
 	definition := job.internal()
 	for i := range p.Ejections {
-		if e := &p.Ejections[i]; e.Queue == definition.QueueName() && e.Handler == definition.HandlerName() && job.EveryPod == "" {
+		if e := &p.Ejections[i]; e.Queue == definition.QueueName() && e.Handler == definition.HandlerName() {
 			return e
 		}
 	}
 	return nil
 }
-
-// DelaysSuspects reports whether SuspectsWait has a queue.
-func (p *Pod) DelaysSuspects(queue string) bool { return slices.Contains(p.SuspectsWait, queue) }
 
 func publicEjections(failures []fleet.Failure) (ejections []Ejection) {
 	for _, failure := range failures {

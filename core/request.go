@@ -27,7 +27,7 @@ type request struct {
 	assumed   []Calendar                             // calendars that a dry run would have created
 	preview   bool                                   // the request is the dry run of a put
 	ticket    *sharedTicket                          // nil until the request needs a ticket, unless it shares one
-	minTicket clock.Micros                           // the start time that the caller has given a task
+	minTicket clock.Micros                           // the ticket must not be below this start time, once it has passed
 
 	rec           Record
 	seal          *meta.Seal // set if the record is sealed; spec is then nil

@@ -1,6 +1,7 @@
 package why
 
 import (
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -16,12 +17,7 @@ func (f *Facts) waitsAsSuspect() bool {
 	if f.run == nil || !f.run.Suspect {
 		return false
 	}
-	for _, pod := range f.ablePods() {
-		if pod.DelaysSuspects(f.run.Queue) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.ablePods(), func(pod *core.Pod) bool { return slices.Contains(pod.SuspectsWait, f.run.Queue) })
 }
 
 // ablePods returns the live pods that can run the job.

@@ -31,9 +31,8 @@ func (d *Dispatcher) confirm(read *Read, end clock.Micros) {
 	}
 	for _, t := range slices.Clone(l.tasks) {
 		covered := t.at < end || t.at == end && tied >= maxTiedTasks
-		seenBefore := t.known || slices.Contains(seen, t.hash()) || simswitch.BreakConfirm
 		switch {
-		case !covered || !seenBefore: // the read proves nothing
+		case !covered || !t.known && !slices.Contains(seen, t.hash()) && !simswitch.BreakConfirm: // the read proves nothing
 		case !found[t]:
 			d.distrust(t)
 		case min(t.at, t.ready) <= read.began: // until it is due, a new task can go before it

@@ -50,7 +50,8 @@ func (pod *Pod) admitTurn(job *heldJob, now clock.Reading) bool {
 	if runs := job.state.Runs; len(runs) > 0 && runs[0].Claim == "" { // a claimed run must first be recovered; see declinesTakeover
 		run = runs[0]
 	}
-	verdict := pod.verdictOn(t, job.spec, &run, job.previousRunFailed(), now)
+	jobFailed := job.previousRunFailed()
+	verdict := pod.verdictOn(t, job.spec, &run, jobFailed, now)
 	if verdict == admission.Start || verdict == admission.PreferOther && pod.lanes.Count(dispatch.Aside) >= maxAsideByChoice {
 		return !pod.isolate(job, &run, now)
 	}
@@ -60,7 +61,7 @@ func (pod *Pod) admitTurn(job *heldJob, now clock.Reading) bool {
 	} else {
 		pod.lanes.SetAside(t, pod.takerOf(spec, &run))
 	}
-	pod.lanes.aside.add(asideTask{Task: t, spec: spec, run: run, jobFailed: job.previousRunFailed()})
+	pod.lanes.aside.add(asideTask{Task: t, spec: spec, run: run, jobFailed: jobFailed})
 	return false
 }
 
@@ -85,7 +86,7 @@ func (pod *Pod) timeLeftToOthers(t *dispatch.Task, spec *jobdef.Spec, run *step.
 	return now.Mono - t.FirstTurn()
 }
 
-// setAside sets aside a task that the pod cannot claim for another reason than admission. spec may be nil.
+// setAside sets aside a task that the pod cannot claim for a reason other than admission. spec may be nil.
 func (pod *Pod) setAside(t *dispatch.Task, spec *jobdef.Spec) {
 	taker := ""
 	if spec != nil {
