@@ -370,7 +370,7 @@ func TestBaseIsBelowTheEngine(t *testing.T) {
 func coreLayers() []string {
 	return []string{
 		"errs", "storetype", "simswitch", "lazymap", "clock", "format", "keyspace", "validate", // basics
-		"cron", "schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", "dispatch", // decisions, without I/O
+		"cron", "schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", "dispatch", "plan", // decisions, without I/O
 		"storeio", "records", "fleet", "duty", // store access
 		"admission", // decides from the heartbeats, without I/O
 		"taskindex", "migrate", "pod",

@@ -1,137 +1,110 @@
 package pod
 
 import (
+	"slices"
+
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/plan"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// noLead is the claim lead time for an entry that is already due.
-const noLead clock.Micros = 0
+// The plan decides what goes into each batch. This file carries out its actions, and tells it which
+// jobs keep a worker.
 
-// addClaims adds the queued entries that are ready to be claimed to b.
-func (pod *Pod) addClaims(b *batch, now clock.Reading) {
-	pod.addGranted(b, now)
-	pod.addOverlapping(b, pod.claims.oldest(), now)
-
-	inTurns := pod.claimBudget(now)-pod.keptWorkers(now) > maxBatchOps // the size of the batch is the limit, not the worker slots
-	if inTurns && len(pod.claims.ahead.heap) > 0 && pod.claims.claimTime() <= now.Store {
-		// Upcoming triggers get half of the remaining room, so that overdue entries cannot fill the batch.
-		halfFull := (len(b.ops) + maxBatchOps) / 2
-		pod.addAhead(b, halfFull, now)
-	}
-
-	inTurns = inTurns || pod.claims.backlogged(now.Store)
-	for len(b.ops) < maxBatchOps && pod.workersForJobs(now) > 0 {
-		job := pod.claims.nextDue(now.Store, inTurns)
-		if job == nil {
-			break
-		}
-		pod.addDue(b, job, pod.workersForJobs(now), now)
-	}
-
-	if len(pod.claims.ahead.heap) > 0 {
-		sendingAnyway := len(b.ops) > 0 || pod.writeTime() <= now.Store
-		if sendingAnyway || pod.claims.claimTime() <= now.Store {
-			pod.addAhead(b, maxBatchOps, now)
-		}
-	}
-	pod.addOverlapping(b, clock.Never, now)
-}
-
-// addDue offers free workers to a due job. It sets lastDueClaim, which lets the pod claim beyond its
-// workers again (see claimBudget). It does not do so for a job from the ahead queue, or while a slot
-// request has yet to use its worker, because the waiting jobs would starve.
-func (pod *Pod) addDue(b *batch, job *heldJob, workers int, now clock.Reading) {
-	neededFreeWorker := job.queue != &pod.claims.ahead
-	pod.add(b, job, workers, noLead, now)
-	if neededFreeWorker && len(pod.groups.asking) == 0 {
-		pod.claims.lastDueClaim = now.Mono
-	}
-}
-
-// addGranted adds the claims of the jobs that have a group slot to b. They may use the workers that
-// other jobs keep, because those jobs may be waiting for the same slots.
-func (pod *Pod) addGranted(b *batch, now clock.Reading) {
-	for len(b.ops) < maxBatchOps && pod.grantedHasWorker(now) {
-		if job := pod.claims.granted().heap[0].job; job.hasReservedSlot() {
-			pod.addDue(b, job, 1, now)
-		} else { // the reservation has expired
-			pod.claims.awaitWorker(job, job.when)
-		}
-	}
-}
-
-func (pod *Pod) grantedHasWorker(now clock.Reading) bool {
-	return len(pod.claims.granted().heap) > 0 && pod.freeWorkers(now) > pod.workersLentToTasks(now)
-}
-
-// addOverlapping adds the claims of jobs that already have a run on this pod to b, if they began
-// to wait by the given time or have a group slot.
-func (pod *Pod) addOverlapping(b *batch, waitingBy clock.Micros, now clock.Reading) {
-	for job, since := range pod.claims.overlapping {
-		free := pod.freeWorkers(now)
-		if free <= 0 || len(b.ops) >= maxBatchOps {
+// commitReady builds and sends batches until nothing is ready or enough batches are in flight.
+func (pod *Pod) commitReady(now clock.Reading) {
+	for pod.mayCommit() {
+		b := takeSpare(&pod.commits.spareBatches)
+		b.created = now.Mono
+		pod.fillBatch(b, now)
+		if len(b.ops) == 0 {
+			pod.commits.recycle(b)
 			return
 		}
-		if !job.hasReservedSlot() {
-			free -= pod.workersKeptForSlots()
-			if free <= 0 || since > waitingBy {
+		pod.sendBatch(b)
+	}
+}
+
+func (pod *Pod) fillBatch(b *batch, now clock.Reading) {
+	for progress := (plan.Batch{}); ; progress.Size = len(b.ops) {
+		action, _ := pod.plan.Next(&progress)
+		pod.plan.Take(&action)
+		switch job := jobOf(action.Job); action.Kind {
+		case plan.None:
+			return
+		case plan.Write:
+			if job.change != nil {
+				b.resend(job)
+			} else {
+				pod.add(b, job, pod.budgetFor(job), pod.plan.Lead(), now)
+			}
+		case plan.Claim:
+			if job.waitsWithSlot && !job.hasReservedSlot() { // the reservation has expired
+				pod.requeue(job, now)
 				continue
 			}
-		}
-		delete(pod.claims.overlapping, job)
-		if !job.awaitsStore() && job.rec.Queue != keyspace.WaitingQueue {
-			pod.addDue(b, job, free, now)
+			job.waitingSince = 0
+			pod.add(b, job, action.Budget, action.Lead, now)
+		case plan.ClaimTask:
+			pod.addTask(b, pod.lanes.NextLoaded(), now)
+		case plan.PreemptTask:
+			pod.lanes.Preempt(pod.lanes.NextLoaded())
 		}
 	}
 }
 
-// addChores adds the writes that move tasks to their lanes or remove expired records to b. They
-// fill at most half of a batch, so that they delay claims only a little.
-func (pod *Pod) addChores(b *batch, now clock.Reading) {
-	size := min(len(b.ops)+maxBatchOps/2, maxBatchOps)
-	for len(b.ops) < size && pod.jobs.chores.hasDue(now.Store) && pod.mayClaim(now) {
-		pod.add(b, pod.jobs.chores.heap[0].job, 0, noLead, now)
+// jobOf returns the job that another package has carried as an opaque value.
+func jobOf(value any) *heldJob {
+	job, _ := value.(*heldJob)
+	return job
+}
+
+// claimsSuspended reports whether a lost session, a rollback, a wrong clock or a drain keeps the
+// pod from claiming.
+func (pod *Pod) claimsSuspended(now clock.Reading) bool {
+	return pod.session.id == "" || pod.server.blocked || pod.self.clockOff || pod.drainState.passed(now)
+}
+
+// budgetFor returns how many runs of a job the pod may claim while it writes the job's events.
+func (pod *Pod) budgetFor(job *heldJob) int {
+	if job.spec.WaitsInLane() || job.rec.Queue == keyspace.WaitingQueue {
+		return 0 // only a turn claims from a lane
+	}
+	return pod.plan.Budget(job.spec, job.hasSlotOrRequest())
+}
+
+// workerNeededFrom returns when a claimed run needs its worker. A manual run needs one at once,
+// although its fire time can be slightly ahead to keep the trigger unique.
+func workerNeededFrom(run *step.Run, spec *jobdef.Spec) clock.Micros {
+	if run.Manual() {
+		return 0
+	}
+	return run.DueAt(spec)
+}
+
+// reserveDuringWrite keeps a worker for a job that is due from the given time, but cannot claim until
+// the store has responded to its change (R39). A resent change keeps none.
+func (pod *Pod) reserveDuringWrite(job *heldJob, from clock.Micros) {
+	if job.inFlight && job.change != nil && job.change.reserves {
+		timeout := pod.lastWake.Store + clock.FromDuration(pod.opts.commitTimeout())
+		pod.plan.Reserve(&job.entry, plan.Reservation{Reason: plan.ForWrite, From: from, Until: timeout})
 	}
 }
 
-// nextClaimTime returns when a batch is next needed for a claim or a chore, unless a worker becomes
-// free earlier.
-func (pod *Pod) nextClaimTime(now clock.Reading) clock.Micros {
-	if now.Store < pod.server.noClaimsBefore {
-		return pod.server.noClaimsBefore
+// refreshOverdue is called after a lost claim. If the pod was full, other pods have probably taken
+// more of its overdue jobs, and each would keep a worker from the tasks until its claim fails.
+func (pod *Pod) refreshOverdue(now clock.Reading) {
+	if !pod.lanes.waiting() || now.Mono-pod.jobs.refreshedAt < pod.plan.Grace().Duration() {
+		return
 	}
-	next := clock.Never
-	if len(pod.jobs.chores.heap) > 0 && pod.mayClaim(now) {
-		next = pod.jobs.chores.heap[0].when
+	pod.jobs.refreshedAt = now.Mono
+	var keys []string
+	for job := range pod.plan.Overdue(prefetchPageSize) {
+		keys = append(keys, jobOf(job).rec.Key)
 	}
-	next = min(next, pod.nextDeliveryTime(now))
-	if first := pod.claims.earliest(); first != nil && (first.when > now.Store || pod.workersForJobs(now) > 0) {
-		next = min(next, first.when)
-	}
-	if len(pod.claims.ahead.heap) > 0 && pod.claimBudget(now) > pod.keptWorkers(now) {
-		next = min(next, pod.claims.claimTime())
-	}
-	overlapHasWorker := len(pod.claims.overlapping) > 0 && pod.freeWorkers(now) > pod.workersKeptForSlots()
-	if overlapHasWorker || pod.grantedHasWorker(now) {
-		next = min(next, now.Store)
-	}
-	if t := pod.lanes.NextLoaded(); t != nil && pod.hasWorkerFor(t, now) {
-		next = min(next, now.Store)
-	}
-	return next
-}
-
-// addAhead adds the entries that may be claimed ahead of time, until b has size operations.
-func (pod *Pod) addAhead(b *batch, size int, now clock.Reading) {
-	lead, ahead := pod.claims.lead(), &pod.claims.ahead
-	budget := pod.claimBudget(now)
-	for len(b.ops) < size && ahead.hasDue(now.Store+lead) {
-		available := budget - pod.keptWorkers(now)
-		if available <= 0 {
-			return
-		}
-		budget -= pod.add(b, ahead.heap[0].job, available, lead, now)
-		pod.claims.lastEarlyClaim = now.Store
+	for page := range slices.Chunk(keys, prefetchPageSize) {
+		pod.fetch(page)
 	}
 }

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -13,8 +14,7 @@ import (
 )
 
 const (
-	maxCommits  = 2   // maximum batches in flight; more would only add latency
-	maxBatchOps = 512 // maximum operations in a batch
+	maxCommits = 2 // maximum batches in flight; more would only add latency
 
 	// While only a few operations are in flight, they wait for the network and not for the store. A
 	// task with a free worker then gets a further batch.
@@ -48,70 +48,10 @@ func (b *batch) encode(state *step.State) []byte {
 	return b.states[from:len(b.states):len(b.states)]
 }
 
-// commitReady builds and sends batches until nothing is ready or enough batches are in flight.
-// Claims take priority over pending events, but overdue events get half of each batch. Events that
-// are due can also fill half of a batch before the claims of tasks, because a job can claim while
-// it writes its events (R39).
-func (pod *Pod) commitReady(now clock.Reading) {
-	for pod.mayCommit() {
-		b := takeSpare(&pod.commits.spareBatches)
-		b.created = now.Mono
-		if pod.writeTime() < now.Store-maxWriteDeferral {
-			pod.addEvents(b, maxBatchOps/2, now)
-		}
-		pod.addDeliveries(b, now)
-		pod.addClaims(b, now)
-		pod.addEvents(b, maxBatchOps/2, now)
-		pod.addTasks(b, now)
-		pod.addEvents(b, maxBatchOps, now)
-		pod.addChores(b, now)
-		if len(b.ops) == 0 {
-			pod.commits.recycle(b)
-			return
-		}
-		pod.sendBatch(b)
-	}
-}
-
-// maxWriteDeferral is the longest time that writes are deferred while runs are waiting for a CPU.
-const maxWriteDeferral = 50 * clock.Millisecond
-
-// writeTime returns the time at which the next pending write should be sent.
-func (pod *Pod) writeTime() clock.Micros {
-	switch {
-	case len(pod.jobs.timed.heap) == 0:
-		return clock.Never
-	case pod.runs.cpuBound:
-		return pod.jobs.timed.heap[0].when + maxWriteDeferral
-	}
-	return pod.jobs.timed.heap[0].when
-}
-
-// addEvents adds pending writes to b: events whose batch window has ended, changes that must be
-// resent, and claim renewals. It stops when b has size operations.
-func (pod *Pod) addEvents(b *batch, size int, now clock.Reading) {
-	for len(b.ops) < size && len(pod.jobs.timed.heap) > 0 {
-		job := pod.jobs.timed.heap[0].job
-		if pod.writeTime() > now.Store {
-			joinsEarly := len(b.ops) > 0 && job.awaitsBatch(now.Store+pod.claims.completionBatchWindow())
-			if !joinsEarly {
-				break
-			}
-		}
-		if job.change != nil {
-			pod.resend(b, job)
-			continue
-		}
-		pod.add(b, job, pod.budgetFor(job, now), pod.claims.lead(), now)
-	}
-}
-
-// add computes the job's next state transition and adds the resulting change, if any, to b. It
-// returns the number of triggers that the change claims.
-func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now clock.Reading) int {
-	pod.dequeue(job)
+// add computes the job's next state transition and adds the resulting change, if any, to b.
+func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now clock.Reading) {
 	if pod.awaitDefinition(job, now) {
-		return 0
+		return
 	}
 
 	pod.queueClaimRenewals(job, now)
@@ -120,9 +60,9 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		if job.turn != nil {
 			pod.lanes.Hold(job.turn)
 		} else {
-			pod.jobs.timed.push(job, now.Store+clock.Second) // or earlier, when the slot request returns
+			pod.plan.SetTimer(&job.entry, now.Store+clock.Second) // or earlier, when the slot request returns
 		}
-		return 0
+		return
 	}
 
 	state, effects := step.Apply(job.spec, job.state, job.events, env)
@@ -135,20 +75,20 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		if job.turn != nil {
 			pod.forget(job) // frees the worker; the lane tries again
 		} else {
-			pod.jobs.timed.push(job, now.Store+100*clock.Millisecond)
+			pod.plan.SetTimer(&job.entry, now.Store+100*clock.Millisecond)
 		}
-		return 0
+		return
 	case effects.Err != nil:
 		pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: effects.Err})
 		job.events = nil
 		job.writeBy = 0
 		pod.release(job, now)
-		return 0
+		return
 	case pod.awaitOutputs(job, effects.Recovered):
-		return 0
+		return
 	case pod.keepsWaiting(job, &env, &effects):
 		pod.requeue(job, now)
-		return 0
+		return
 	case job.needsNoWrite(&effects, now.Store) && state.Lane == job.state.Lane:
 		pod.reportRefused(job, &effects, now)
 		job.events = nil
@@ -159,11 +99,10 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		} else {
 			pod.releaseOrAwaitWorker(job, budget, now)
 		}
-		return 0
+		return
 	}
 
 	pod.addChange(b, job, &state, &effects, &env, now)
-	return len(effects.Start)
 }
 
 // needsNoWrite reports whether a state transition leaves the job's record as it is. An index entry
@@ -193,7 +132,7 @@ func (pod *Pod) awaitDefinition(job *heldJob, now clock.Reading) bool {
 	default:
 		job.definitionReads++
 		pod.fetch([]string{job.rec.Key})
-		pod.jobs.timed.push(job, now.Store+clock.Second/maxDefinitionReads) // or earlier, when the read returns
+		pod.plan.SetTimer(&job.entry, now.Store+clock.Second/maxDefinitionReads) // or earlier, when the read returns
 	}
 	return true
 }
@@ -204,12 +143,8 @@ const maxDefinitionReads = 4
 // addChange makes the result of a state transition the job's pending change, and adds it to b.
 func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *step.Effects, env *step.Env, now clock.Reading) {
 	if len(effects.Start) > 0 && job.turn == nil {
-		pod.claims.late = now.Store - job.due
-		pod.claims.lateAt = now.Store
-		pod.claims.lastClaim = now.Mono
-		if pod.claims.burstSince == 0 && job.spec.NeedsWorker() {
-			pod.claims.burstSince = max(now.Mono, 1)
-		}
+		pod.plan.NoteClaim(job.spec, job.due)
+		job.waitingSince = 0
 	}
 
 	pending := takeSpare(&pod.commits.spareChanges)
@@ -217,16 +152,8 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pending.effects = *effects
 	pending.events = len(job.events) - len(effects.Remaining)
 	pending.session = pod.session.id
-	pending.claims = len(effects.Start)
-	if job.spec.IsDelivery() {
-		pending.receiver = pod.claims.receiverOf(job.spec)
-		pending.receiver.active += pending.claims
-		pod.commits.deliveryClaims += pending.claims
-	}
 	for i := range effects.Start {
-		if claimedEarly(&effects.Start[i], job.spec, now.Store) {
-			pending.early++
-		}
+		pod.plan.Occupy(job.spec, workerNeededFrom(&effects.Start[i], job.spec))
 	}
 	pending.handoff = effects.Queue == "" && pod.shouldHandOff(job, effects.Due, now)
 	pod.handOffRetry(job, pending, now)
@@ -239,12 +166,11 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	}
 
 	op := pod.opOf(b, job, pending)
-	pod.commits.pendingClaims += pending.claims
-	pod.commits.earlyClaims += pending.early
 	pod.noteClaims(job, effects.Start, now)
 	job.change = pending
 	job.inFlight = true
-	pod.beginWrite(job, env)
+	pending.reserves = env.CanRun && job.spec.NeedsWorker() && !job.spec.WaitsInLane() && !pending.handoff && effects.Queue == ""
+	pod.reserveDuringWrite(job, cmp.Or(pending.effects.Due, clock.Never))
 	b.jobs = append(b.jobs, job)
 	b.ops = append(b.ops, op)
 }
@@ -319,6 +245,8 @@ func (job *heldJob) queueClaimRenewal(held *heldRun) {
 	}
 }
 
+func (opts *Options) commitTimeout() time.Duration { return max(opts.SessionTTL/2, time.Second) }
+
 // sendBatch sends b in the background and posts the results to the inbox.
 func (pod *Pod) sendBatch(b *batch) {
 	pod.commits.inFlight++
@@ -328,7 +256,7 @@ func (pod *Pod) sendBatch(b *batch) {
 		job.change.op = &b.ops[i]
 	}
 	pod.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(pod.base), max(pod.opts.SessionTTL/2, time.Second))
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(pod.base), pod.opts.commitTimeout())
 		defer cancel()
 		b.sent = pod.clock.Now().Mono
 		b.applied, b.err = pod.store.Apply(ctx, b.ops)
@@ -352,9 +280,20 @@ func (pod *Pod) splitBatch(b *batch) {
 
 // resend adds the job's pending change to b unmodified. It is used when the result of an earlier
 // send is unknown (R1).
-func (pod *Pod) resend(b *batch, job *heldJob) {
-	pod.dequeue(job)
+func (b *batch) resend(job *heldJob) {
 	job.inFlight = true
 	b.jobs = append(b.jobs, job)
 	b.ops = append(b.ops, *job.change.op)
+}
+
+// dropChange clears and returns a job's pending change, if any, whether or not it was applied.
+func (pod *Pod) dropChange(job *heldJob) *change {
+	pending := job.change
+	if pending != nil {
+		for i := range pending.effects.Start {
+			pod.plan.Vacate(job.spec, workerNeededFrom(&pending.effects.Start[i], job.spec))
+		}
+	}
+	job.change = nil
+	return pending
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -27,6 +28,8 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	pod.commits.opsInFlight -= len(b.ops)
 	for _, job := range b.jobs {
 		job.inFlight = false
+		job.change.reserves = false
+		pod.plan.Release(&job.entry, plan.ForWrite)
 		if b.err != nil {
 			job.change.tries-- // the batch was not applied and never will be
 		}
@@ -35,8 +38,8 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	case b.err == nil:
 		pod.markStoreUp()
 		if !slices.ContainsFunc(b.applied.Results, uncertain) {
-			pod.claims.rate.observeCommit(b.received, b.received-b.sent)
-			pod.claims.rate.observeBatch(max(now.Mono, b.received)-b.created, len(b.ops))
+			pod.plan.ObserveCommit(b.received - b.sent)
+			pod.plan.ObserveBatch(max(now.Mono, b.received)-b.created, len(b.ops))
 		}
 		definite := true
 		for i, job := range b.jobs {
@@ -87,13 +90,13 @@ func (pod *Pod) noteRefusal(err error, now clock.Reading) {
 func (pod *Pod) retryLater(b *batch, now clock.Reading) {
 	for _, job := range b.jobs {
 		if job.change.tries == 0 {
-			pod.commits.dropChange(job)
+			pod.dropChange(job)
 		}
 		wait := 100 * clock.Millisecond
 		if pod.server.blocked {
 			wait = clock.Second
 		}
-		pod.jobs.timed.push(job, now.Store+wait)
+		pod.plan.SetTimer(&job.entry, now.Store+wait)
 	}
 }
 
@@ -107,7 +110,7 @@ func (pod *Pod) handleResult(job *heldJob, result *storetype.Result, now clock.R
 	case errors.Is(result.Err, errs.ErrUncertain):
 		pod.handleUncertain(job, now)
 	case errors.Is(result.Err, errs.ErrConflict):
-		pod.handleConflict(job, &result.Current, now)
+		pod.handleConflict(job, pod.dropChange(job), &result.Current, now)
 	case errors.Is(result.Err, errs.ErrMoved):
 		pod.reread(job)
 	default:
@@ -132,7 +135,7 @@ func (pod *Pod) handleUncertain(job *heldJob, now clock.Reading) {
 	}
 	// The event loop cannot sleep, so the job waits in the timer queue instead of a backoff loop.
 	delay := firstResendDelay << min(pending.tries-1, maxResendDoublings)
-	pod.jobs.timed.push(job, now.Store+delay)
+	pod.plan.SetTimer(&job.entry, now.Store+delay)
 }
 
 // The delay before a pod resends a change doubles from 50 ms to 800 ms.
@@ -156,16 +159,15 @@ func (pod *Pod) handleRejected(job *heldJob, err error, now clock.Reading) {
 
 	pending.tries--
 	if pending.tries == 0 {
-		pod.commits.dropChange(job)
+		pod.dropChange(job)
 	}
-	pod.jobs.timed.push(job, now.Store+clock.Second)
+	pod.plan.SetTimer(&job.entry, now.Store+clock.Second)
 }
 
 // handleCommitted updates the held job after its change was committed, and starts the runs that the
 // change claimed.
 func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading) {
-	pending := job.change
-	pod.commits.dropChange(job)
+	pending := pod.dropChange(job)
 	job.outputs = nil
 	job.handedBack = false
 	job.refusals = 0
@@ -193,7 +195,7 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	}
 
 	*pending = change{}
-	if len(pod.commits.spareChanges) < maxCommits*maxBatchOps {
+	if len(pod.commits.spareChanges) < maxCommits*plan.MaxBatch {
 		pod.commits.spareChanges = append(pod.commits.spareChanges, pending)
 	}
 }

@@ -120,7 +120,7 @@ func (pod *Pod) addCompletions(read *heldJob, events []step.Event, now clock.Rea
 	job := pod.jobs.byKey[read.rec.Key]
 	if job == nil {
 		job = read
-		pod.jobs.byKey[read.rec.Key] = job
+		pod.jobs.hold(job)
 	}
 	job.events = append(job.events, events...)
 	if !job.awaitsStore() {

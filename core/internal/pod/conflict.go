@@ -15,9 +15,7 @@ import (
 
 // handleConflict processes a version conflict. current is the record as currently stored. If the
 // change was sent more than once, current may already include the change.
-func (pod *Pod) handleConflict(job *heldJob, current *storetype.Record, now clock.Reading) {
-	pending := job.change
-	pod.commits.dropChange(job)
+func (pod *Pod) handleConflict(job *heldJob, pending *change, current *storetype.Record, now clock.Reading) {
 	if current.Version == 0 {
 		pod.handleDeleted(job, now)
 		return
@@ -189,25 +187,24 @@ func (job *heldJob) recordedAsLost(held *heldRun) bool {
 // reread reads the job's record to find out whether its pending change was applied. It is used when
 // the change must not be resent.
 func (pod *Pod) reread(job *heldJob) {
-	pending := job.change
-	pod.dequeue(job)
+	pod.plan.Remove(&job.entry)
 	job.inFlight = true // blocks other changes to the job until the read returns
 	pod.tasks.Go(func() {
 		get := untilAnswered(pod.store.Get, 2*time.Second, 200*time.Millisecond)
 		if recs, err := get(pod.base, storetype.GetQuery{Keys: []string{job.rec.Key}}); err == nil {
-			pod.inbox.call(func(now clock.Reading) { pod.handleReread(job, pending, &recs[0], now) })
+			pod.inbox.call(func(now clock.Reading) { pod.handleReread(job, &recs[0], now) })
 		}
 	})
 }
 
 // handleReread processes the record that reread fetched.
-func (pod *Pod) handleReread(job *heldJob, pending *change, current *storetype.Record, now clock.Reading) {
+func (pod *Pod) handleReread(job *heldJob, current *storetype.Record, now clock.Reading) {
 	job.inFlight = false
-	job.change = pending
+	pending := pod.dropChange(job)
 	if pending != nil && pending.session != pod.session.id {
 		job.returnClaims(pending, current)
 	}
-	pod.handleConflict(job, current, now)
+	pod.handleConflict(job, pending, current, now)
 }
 
 // returnClaims gives up the runs that the pending change may have claimed under a session that has

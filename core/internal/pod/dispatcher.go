@@ -3,7 +3,6 @@ package pod
 import (
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -24,8 +23,7 @@ type dispatcher struct {
 	workers *workerPool
 	wake    chan struct{}
 
-	early atomic.Int64  // number of held runs that were not due when they were added
-	done  chan struct{} // closed when the leader goroutine has stopped
+	done chan struct{} // closed when the leader goroutine has stopped
 
 	mu     sync.Mutex
 	groups map[clock.Micros][]*heldRun
@@ -38,9 +36,6 @@ func newDispatcher(c *clock.Clock, workers *workerPool) *dispatcher {
 
 // add schedules a run to start at t, or immediately if t has passed.
 func (d *dispatcher) add(held *heldRun, t clock.Micros) {
-	if held.early {
-		d.early.Add(1)
-	}
 	millisecond := (t + clock.Millisecond - 1) / clock.Millisecond
 	d.mu.Lock()
 	first := d.groups[millisecond] == nil
@@ -204,12 +199,6 @@ func (d *dispatcher) pop(now clock.Micros) (due []*heldRun, next clock.Micros, s
 	}
 	if due == nil && len(d.times) > 0 {
 		return nil, d.times[0], len(d.groups[d.times[0]])
-	}
-
-	for _, held := range due {
-		if held.early {
-			d.early.Add(-1)
-		}
 	}
 	return due, 0, 0
 }

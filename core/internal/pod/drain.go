@@ -63,7 +63,7 @@ func (pod *Pod) handoffTime(now clock.Micros) clock.Micros {
 		return assign.BucketStart(assign.BucketOf(now) + 1)
 	}
 	// Buckets prefetched earlier still count on this pod.
-	propagation := clock.FromDuration(fleet.HeartbeatInterval) + pod.shared.clampLead(&pod.shared.leads.most) + pod.claims.keepMargin()
+	propagation := clock.FromDuration(fleet.HeartbeatInterval) + pod.shared.clampLead(&pod.shared.leads.most) + pod.keepMargin()
 	return assign.BucketStart(assign.BucketOf(now+min(propagation, clock.FromDuration(pod.opts.Drain)/4)) + 1)
 }
 

@@ -2,11 +2,10 @@ package pod
 
 import (
 	"sync"
-	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/plan"
 )
 
 const (
@@ -14,13 +13,13 @@ const (
 	listingRecheck = 100 * clock.Millisecond
 
 	// listingKeepsWorker is how long such a job keeps a free worker from the tasks (R39).
-	listingKeepsWorker = time.Second
+	listingKeepsWorker = clock.Second
 )
 
 // listingRequests holds an every-pod job's requests for a listing of the sessions.
 type listingRequests struct {
 	byFire map[clock.Micros]fleet.ListingRequest // for each waiting trigger
-	latest time.Duration                         // monotonic time of the latest request
+	latest clock.Micros                          // the time of the latest request
 }
 
 // podsStale implements step.Env.PodsStale (R26). The view is stale unless it has a listing that began
@@ -43,7 +42,7 @@ func (pod *Pod) requestListing(job *heldJob, now clock.Reading) {
 		request, known := job.listings.byFire[run.Fire]
 		if !known {
 			request = next()
-			job.listings.latest = now.Mono
+			job.listings.latest = now.Store
 		}
 		listings[run.Fire] = request
 	}
@@ -52,17 +51,13 @@ func (pod *Pod) requestListing(job *heldJob, now clock.Reading) {
 
 // awaitListing queues a job whose next claim lacks only a listing.
 func (pod *Pod) awaitListing(job *heldJob, now clock.Reading) {
-	pod.jobs.timed.push(job, now.Store+listingRecheck)
-	if now.Mono-job.listings.latest < listingKeepsWorker {
-		pod.claims.listing = lazymap.Set(pod.claims.listing, job, true)
-	}
+	pod.plan.SetTimer(&job.entry, now.Store+listingRecheck)
+	pod.plan.Reserve(&job.entry, plan.Reservation{Reason: plan.ForListing, Until: job.listings.latest + listingKeepsWorker})
 }
 
 // resumeAfterListing steps the jobs that have kept a worker, because the pod has a new view.
 func (pod *Pod) resumeAfterListing(now clock.Reading) {
-	for job := range pod.claims.listing {
-		if job.queue == &pod.jobs.timed {
-			pod.jobs.timed.push(job, now.Store)
-		}
+	for job := range pod.plan.Owners(plan.ForListing) {
+		pod.plan.SetTimer(&jobOf(job).entry, now.Store)
 	}
 }

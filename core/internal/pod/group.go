@@ -27,7 +27,7 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env, now clock.Reading)
 		return true
 	}
 	if job.turn != nil {
-		pod.groups.ask(group, job, &want, now.Mono)
+		pod.groups.ask(group, job, &want, now)
 		pod.passSlots(group, now)
 		return pod.groups.useReservedSlot(job, &want)
 	}
@@ -48,7 +48,7 @@ func (pod *Pod) requestGroupSlot(job *heldJob, env *step.Env, now clock.Reading)
 	if request := group.requests[job]; request != nil && request.SameLimits(&want) {
 		return request.refused || len(job.events) > 0
 	}
-	pod.groups.ask(group, job, &want, now.Mono)
+	pod.groups.ask(group, job, &want, now)
 	return len(job.events) > 0
 }
 
@@ -68,7 +68,7 @@ func (h *heldGroups) useReservedSlot(job *heldJob, want *semaphore.Request) bool
 // slotRequest returns the request for the run that the job would claim if it had a slot.
 func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) (semaphore.Request, bool) {
 	isTask := job.spec.WaitsInLane()
-	if !isTask && job.rec.Queue != keyspace.WaitingQueue && !pod.queuesBeforeAsking(job, now) && pod.slotBudget(job.group, now) > 0 {
+	if !isTask && job.rec.Queue != keyspace.WaitingQueue && (job.hasSlotOrRequest() || !pod.plan.Backlogged()) && pod.slotBudget(job.group, now) > 0 {
 		env.Free = 1
 	}
 	if env.Free == 0 {
@@ -87,22 +87,17 @@ func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) (sema
 	return semaphore.Request{Job: job.spec.ID, Limits: pod.overrides.limitsOf(job.spec), Since: since}, true
 }
 
-// queuesBeforeAsking reports whether a job must wait for its turn before it requests a slot, because a job
-// with a slot passes all queued jobs.
-func (pod *Pod) queuesBeforeAsking(job *heldJob, now clock.Reading) bool {
-	return job.spec.Group != "" && !job.hasSlotOrRequest() && pod.claims.backlogged(now.Store)
-}
-
 // slotBudget returns how many slots of a group the pod may request for jobs. A pod whose workers
 // are busy with short tasks requests one, because the job will get the next worker. With other work,
 // one pending request stays until it is granted, so that the pod notices a missed slot (R40). group
 // is nil for a job that has made no request.
 func (pod *Pod) slotBudget(group *heldGroup, now clock.Reading) int {
-	budget := max(0, pod.claimBudget(now), pod.freeWorkers(now))
+	load := pod.plan.Load()
+	budget := load.Claimable
 	lastTurn := pod.lanes.Activity().LastTurn
 	shortTasks := now.Mono-lastTurn < slotReservation
-	awaitsGrant := group != nil && len(group.requests) > 0 && group.grantedAt <= max(lastTurn, pod.claims.lastClaim)
-	workWaits := pod.lanes.waiting() || pod.claims.oldest() <= now.Store
+	awaitsGrant := group != nil && len(group.requests) > 0 && group.grantedAt <= max(lastTurn, load.LastClaim)
+	workWaits := pod.lanes.waiting() || load.JobsWait
 	if pod.lanes.waiting() && shortTasks || workWaits && awaitsGrant {
 		return max(budget, 1)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -16,17 +17,6 @@ import (
 // waits for the other, so it would starve on a busy pod in a busy group. A run that has missed a slot
 // for lack of a worker therefore keeps one of the two for a limited time, and waits for the one that
 // becomes free more often (R40).
-
-// keptWorkersDivisor limits the workers that wait for slots to this fraction of all, but at least one.
-const keptWorkersDivisor = 4
-
-func (pod *Pod) maxKeptWorkers() int {
-	return max(1, (pod.opts.Concurrency-pod.opts.ReservedWorkers)/keptWorkersDivisor)
-}
-
-// workersKeptForSlots returns the number of workers that the slot requests of jobs keep from other
-// jobs. It is limited, because the groups may be on an unavailable shard.
-func (pod *Pod) workersKeptForSlots() int { return min(len(pod.groups.asking), pod.maxKeptWorkers()) }
 
 // A slotWaiter is a job or a lane. The tasks of a lane count as one waiter, because a slot that
 // passes from one of them to the next does not starve the lane.
@@ -123,7 +113,7 @@ func (pod *Pod) workerTimeout(job *heldJob) time.Duration {
 		timeout = 0
 	}
 	if job.turn != nil && job.turn.Shared() {
-		return max(timeout, yieldRoundTrips*pod.roundTrip())
+		return max(timeout, yieldRoundTrips*pod.plan.RoundTrip())
 	}
 	return timeout
 }
@@ -139,48 +129,21 @@ func (pod *Pod) competesWithOtherPods(job *heldJob) bool {
 
 // keepOrFreeWorker decides about the worker that was set aside for a refused request.
 func (pod *Pod) keepOrFreeWorker(job *heldJob, now clock.Reading) {
-	if pod.workerTimeout(job) > 0 && len(pod.groups.keeping) < pod.maxKeptWorkers() {
-		pod.groups.keeping[job] = now.Mono
-		return
+	until := now.Store + clock.FromDuration(pod.workerTimeout(job))
+	if !pod.plan.Reserve(&job.entry, plan.Reservation{Reason: plan.ForSlot, From: min(job.due, now.Store), Until: until, Turn: job.turn != nil}) {
+		pod.freeAskingWorker(job)
 	}
-	pod.freeAskingWorker(job)
 }
 
-// responseTimeout returns how long a request keeps its worker while the store does not respond.
-func (pod *Pod) responseTimeout() time.Duration {
-	return max(slotReservation, yieldRoundTrips*pod.roundTrip())
-}
-
-// keptWorkerDeadlines yields each job whose request keeps a worker, and the time at which the request has
-// waited too long for the store's response or, after a refusal, for a slot.
-func (pod *Pod) keptWorkerDeadlines(yield func(*heldJob, time.Duration) bool) {
-	for job, since := range pod.groups.asking {
-		if _, refused := pod.groups.keeping[job]; !refused && !yield(job, since+pod.responseTimeout()) {
-			return
+func (pod *Pod) expireKeptWorkers(clock.Reading) {
+	for job := range pod.plan.Expire {
+		pod.freeAskingWorker(jobOf(job))
+	}
+	for job := range pod.plan.Owners(plan.ForSlot) {
+		if pod.workerTimeout(jobOf(job)) == 0 {
+			pod.freeAskingWorker(jobOf(job))
 		}
 	}
-	for job, since := range pod.groups.keeping {
-		if !yield(job, since+pod.workerTimeout(job)) {
-			return
-		}
-	}
-}
-
-func (pod *Pod) expireKeptWorkers(now clock.Reading) {
-	for job, deadline := range pod.keptWorkerDeadlines {
-		if now.Mono >= deadline {
-			pod.freeAskingWorker(job)
-		}
-	}
-}
-
-// keptWorkersWait returns how long the event loop may sleep before it must call expireKeptWorkers.
-func (pod *Pod) keptWorkersWait(now clock.Reading) time.Duration {
-	wait := maxLoopSleep
-	for _, deadline := range pod.keptWorkerDeadlines {
-		wait = min(wait, deadline-now.Mono)
-	}
-	return wait
 }
 
 func (pod *Pod) freeAskingWorker(job *heldJob) {
@@ -193,7 +156,7 @@ func (pod *Pod) freeAskingWorker(job *heldJob) {
 // releaseWaitingJobs lets pods with free workers take the jobs that wait for group slots, if long runs
 // occupy this pod. The next step of each job makes its entry due again, and names its taker.
 func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
-	if !pod.mayClaim(now) || pod.slotBudget(nil, now) > 0 {
+	if !pod.plan.MayClaim() || pod.slotBudget(nil, now) > 0 {
 		return
 	}
 	queued := func(run step.Run) bool { return run.Claim == "" && run.Due <= now.Store }
@@ -205,7 +168,7 @@ func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
 			if peer.Status.Free > 0 {
 				job.taker = peer.ID
 				pod.groups.withdraw(job)
-				pod.jobs.timed.push(job, now.Store)
+				pod.plan.SetTimer(&job.entry, now.Store)
 				break
 			}
 		}

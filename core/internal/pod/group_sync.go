@@ -303,7 +303,7 @@ func (pod *Pod) refuseSlot(request *pendingSlotRequest, now clock.Reading) {
 	job := request.job
 	request.refused = true
 	if job.turn == nil && !job.awaitsStore() {
-		pod.jobs.timed.push(job, now.Store)
+		pod.plan.SetTimer(&job.entry, now.Store)
 	}
 	pod.keepOrFreeWorker(job, now)
 }

@@ -48,7 +48,7 @@ func (job *heldJob) handOffWaitingJob(pending *change, now clock.Micros) {
 	taker := job.taker
 	job.taker = ""
 	staysDue := pending.effects.Queue == "" && pending.effects.Due != 0 && pending.effects.Due <= now
-	if taker != "" && staysDue && pending.claims == 0 {
+	if taker != "" && staysDue && len(pending.effects.Start) == 0 {
 		pending.handOffTo(taker)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/backloghint"
 )
@@ -96,14 +97,13 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 
 // publishLoad records whether the pod is short of workers. A change of that or of its admission
 // status triggers a heartbeat, so that the other pods learn of it immediately.
-func (pod *Pod) publishLoad(now clock.Reading) {
-	noWorker := pod.freeWorkers(now) <= 0
-	noBudget := pod.claimBudget(now) <= pod.workersKeptForSlots()
-	workWaits := pod.claims.hasDue(now.Store) || pod.lanes.Count(dispatch.Loaded)+len(pod.claims.overlapping) > 0
+func (pod *Pod) publishLoad(load *plan.Load, now clock.Reading) {
+	noWorker, noBudget := load.Free <= 0, load.NoBudget
+	workWaits := load.JobsWait || pod.lanes.Count(dispatch.Loaded) > 0
 	pod.inbox.awaitingCompletions.Store(noBudget || noWorker && workWaits || pod.lanes.waiting())
 
 	// Briefly waiting for short runs to finish does not make the pod full.
-	jobsStalled := noBudget && pod.claims.overdue(now.Store)
+	jobsStalled := noBudget && load.Behind
 	tasksStalled := noWorker && pod.lanes.stalled(now.Mono) || pod.isolating()
 	full := (jobsStalled || tasksStalled) && pod.session.id != "" && !pod.self.clockOff
 	backlog := pod.lanes.backlogged(now.Mono)

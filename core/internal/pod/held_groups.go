@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
 
@@ -19,22 +20,19 @@ type heldGroups struct {
 
 	active   map[*heldGroup]bool // the groups that syncGroups must check
 	sleeping clock.Alarms[*heldGroup]
-	asking   map[*heldJob]time.Duration // since when the request of each job has kept a worker
-	writes   map[int]int                // number of batches in flight; see batchOf
+	plan     *plan.Plan
+	writes   map[int]int // number of batches in flight; see batchOf
 
-	missed  map[slotWaiter]missedSlot
-	keeping map[*heldJob]time.Duration // since when a refused request has kept its worker
+	missed map[slotWaiter]missedSlot
 }
 
 func newHeldGroups() heldGroups {
 	return heldGroups{
-		pod:     keyspace.NewID(),
-		byName:  map[string]*heldGroup{},
-		active:  map[*heldGroup]bool{},
-		asking:  map[*heldJob]time.Duration{},
-		writes:  map[int]int{},
-		missed:  map[slotWaiter]missedSlot{},
-		keeping: map[*heldJob]time.Duration{},
+		pod:    keyspace.NewID(),
+		byName: map[string]*heldGroup{},
+		active: map[*heldGroup]bool{},
+		writes: map[int]int{},
+		missed: map[slotWaiter]missedSlot{},
 	}
 }
 
@@ -57,21 +55,20 @@ func (h *heldGroups) wake(name string) {
 }
 
 // ask replaces any slot or request of a job with a new request.
-func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Request, now time.Duration) {
+func (h *heldGroups) ask(group *heldGroup, job *heldJob, request *semaphore.Request, now clock.Reading) {
 	h.withdraw(job)
-	h.extendTimeout(job, now)
+	h.extendTimeout(job, now.Mono)
 	job.group = group
-	group.requests[job] = &pendingSlotRequest{Request: *request, job: job, turn: job.turn, askedAt: now}
+	group.requests[job] = &pendingSlotRequest{Request: *request, job: job, turn: job.turn, askedAt: now.Mono}
 	mayUseWorker := !group.full || h.keepTimeout(job, workerResource) > 0
 	if job.turn == nil && !group.failed && mayUseWorker {
-		h.asking[job] = now
+		h.plan.Reserve(&job.entry, plan.Reservation{Reason: plan.ForSlotRequest, From: min(job.due, now.Store), Until: h.plan.ResponseDeadline()})
 	}
 }
 
 // stopAsking records that a job's request keeps no worker any more.
 func (h *heldGroups) stopAsking(job *heldJob) {
-	delete(h.asking, job)
-	delete(h.keeping, job)
+	h.plan.Release(&job.entry, plan.ForSlotRequest, plan.ForSlot)
 }
 
 // A heldGroup holds the pod's slots and slot requests in one concurrency group.

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -35,9 +36,9 @@ type heldJob struct {
 	taker           string // the session to which the next change hands the job; see releaseWaitingJobs
 	listings        listingRequests
 
-	queue     *jobQueue    // the queue that contains the job, or nil
-	when      clock.Micros // the job's sort key in queue
-	heapIndex int          // the job's position in queue
+	entry         plan.Entry
+	waitingSince  clock.Micros // since when a job with other business has lacked a worker; 0 if it has not
+	waitsWithSlot bool
 
 	state step.State // last because of its size, so that the other fields need few cache lines
 }
@@ -49,7 +50,6 @@ type heldRun struct {
 	job             *heldJob
 	class           holdClass      // key in runs.byClass
 	turn            *dispatch.Task // nil unless the run was claimed from a lane
-	early           bool           // see claimedEarly
 	claimed         time.Duration  // monotonic time at which the claim was committed
 	session         string         // session under which the run was claimed
 	owner           string         // session named in the record; a renewal updates it to the pod's current session
@@ -119,9 +119,7 @@ type change struct {
 	events         int // number of the job's pending events that the change includes
 	session        string
 	tries          int           // number of sends that may have been applied
-	claims         int           // number of triggers that the change claims
-	early          int           // those of them that are not due yet
-	receiver       *receiver     // set if the claims deliver a notification
+	reserves       bool          // the job may keep a worker until the first response; see reserveDuringWrite
 	uncertainSince time.Duration // monotonic time of the first uncertain result
 	handoff        bool          // the change is announced so that another pod takes the entry
 }
@@ -138,12 +136,6 @@ func (job *heldJob) hasEvent(eventType step.EventType, claim string) bool {
 // returnedEvent returns the event that gives up the claim of a run whose handler has not started.
 func returnedEvent(claim string) step.Event {
 	return step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: claim}}
-}
-
-// awaitsBatch reports whether the job has events that are only waiting for a batch and are due to
-// be written by t.
-func (job *heldJob) awaitsBatch(t clock.Micros) bool {
-	return job.change == nil && len(job.events) > 0 && job.when <= t
 }
 
 // claimableAhead reports whether the entry may be claimed before it is due. The entry must be for

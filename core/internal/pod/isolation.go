@@ -40,7 +40,7 @@ func (pod *Pod) checkIsolation(now clock.Reading) {
 	switch t := current.turn; {
 	case t == nil:
 	case current.draining && t.Stage() == dispatch.Held:
-		if peer := pod.admission.IsolatingPeer(pod.jobOf(t).spec); peer != "" && peer < pod.session.id { // both began at once
+		if peer := pod.admission.IsolatingPeer(pod.jobOfTurn(t).spec); peer != "" && peer < pod.session.id { // both began at once
 			pod.lanes.Cancel(t)
 			*current = isolation{}
 		} else if now.Mono-t.Since() >= admission.Probation || !pod.hasTasksOnProbation(now) {

@@ -24,15 +24,10 @@ func (h laneHost) Scan() { h.pod.shared.scan.hurry() }
 
 func (h laneHost) NoteGap() { h.pod.shared.scan.noteGap() }
 
-func (h laneHost) RoundTrip() time.Duration { return h.pod.roundTrip() }
-
-// roundTrip returns the typical duration of a store call.
-func (pod *Pod) roundTrip() time.Duration {
-	return clock.Micros(pod.claims.rate.typicalCommit).Duration()
-}
+func (h laneHost) RoundTrip() time.Duration { return h.pod.plan.RoundTrip() }
 
 func (h laneHost) Release(t *dispatch.Task) {
-	if job := h.pod.jobOf(t); job != nil {
+	if job := h.pod.jobOfTurn(t); job != nil {
 		h.pod.detachTurn(job)
 		h.pod.forget(job)
 	}

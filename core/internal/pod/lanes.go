@@ -73,7 +73,7 @@ func (pod *Pod) checkLaneScope(now clock.Reading) {
 // serveLanes gives the workers that no job needs to tasks.
 func (pod *Pod) serveLanes(now clock.Reading) {
 	if now.Mono >= pod.lanes.opensAt && !pod.isolating() {
-		pod.lanes.Assign(pod.workersForTasks(now))
+		pod.lanes.Assign(pod.plan.WorkersForTasks())
 	}
 }
 
@@ -127,11 +127,19 @@ func (h *heldLanes) stalled(now time.Duration) bool {
 // wait returns how long the event loop may sleep before the lanes need it.
 func (h *heldLanes) wait(now time.Duration) time.Duration {
 	wait := h.Wait()
-	if h.waiting() || h.Count(dispatch.Loaded) > 0 {
+	if h.waiting() {
 		wait = min(wait, backlogAfter)
 	}
 	if len(h.aside.list) > 0 {
 		wait = min(wait, h.aside.checkAt-now)
 	}
 	return wait
+}
+
+// Loaded implements plan.Tasks.
+func (h *heldLanes) Loaded() (priority int, since time.Duration, ok bool) {
+	if t := h.NextLoaded(); t != nil {
+		return t.Lane().Priority, t.Since(), true
+	}
+	return 0, 0, false
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -26,6 +27,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 
 		now := pod.clock.Now()
 		pod.handleClockRewind(now)
+		pod.plan.Advance(now)
 		pod.lanes.Advance(now)
 		pod.checkOverrides(now)
 		pod.readInbox(now)
@@ -36,10 +38,9 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.checkRuns(now)
 		pod.checkLaneScope(now)
 		pod.checkAdmission(now)
-		pod.checkBurst(now)
+		pod.preparePlan(now)
 		pod.serveLanes(now)
 		pod.commitReady(now)
-		pod.expireKeptWorkers(now)
 		pod.serveLanes(now) // again, for the workers that no claim has taken
 		pod.lanes.Flush()
 		pod.publishBacklog(now)
@@ -47,25 +48,33 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.syncQueueRates(now)
 
 		wait := pod.sleepTime(now)
-		window := pod.claims.completionBatchWindow().Duration()
+		window := pod.plan.BatchWindow().Duration()
 		pod.inbox.batchWindow.Store(int64(window))
 		pod.inbox.skipWakeFrom.Store(int64(now.Mono + wait - window))
 		timer.Reset(wait)
 	}
 }
 
+// preparePlan tells the plan what limits the claims, and ends the reservations that have expired.
+func (pod *Pod) preparePlan(now clock.Reading) {
+	conditions := plan.Conditions{ClaimsFrom: pod.server.noClaimsBefore, Stalled: now.Mono-pod.runs.lastProgress > stallThreshold, CPUBound: pod.runs.cpuBound}
+	if pod.claimsSuspended(now) {
+		conditions.ClaimsFrom = clock.Never
+	}
+	pod.expireKeptWorkers(now)
+	pod.plan.Prepare(conditions)
+}
+
 // publishBacklog reports the unclaimed entries to the due-index readers, which pause if there are
 // too many.
 func (pod *Pod) publishBacklog(now clock.Reading) {
-	pod.shared.behind.Store(pod.claims.overdue(now.Store))
-	chores := 0
-	if pod.jobs.chores.hasDue(now.Store) {
-		chores = len(pod.jobs.chores.heap)
-	}
-	pod.shared.chores.Store(int64(chores))
-	pod.publishLoad(now)
+	load := pod.plan.Load()
+	pod.shared.behind.Store(load.Behind)
+	pod.shared.overload.Store(load.Overload)
+	pod.shared.chores.Store(int64(load.DueChores))
+	pod.publishLoad(&load, now)
 	for i := range pod.shared.queues {
-		pod.shared.queues[i].waiting.Store(int64(len(pod.claims.atDue[i].heap) + len(pod.claims.ahead.heap)))
+		pod.shared.queues[i].waiting.Store(int64(pod.plan.Waiting(i)))
 	}
 }
 
@@ -100,14 +109,8 @@ func (pod *Pod) readInbox(now clock.Reading) {
 		pod.shared.scan.noteGap()
 	}
 
-	pod.claims.noteSpread(now.Store)
-	pod.claims.othersWait = pod.needsFreeWorker(now)
 	pod.publishStatus()
-	if now.Store-pod.claims.lateAt > 2*clock.Second {
-		pod.claims.late = 0
-	}
-	pod.shared.late.Store(int64(pod.claims.late))
-	pod.shared.grace.Store(int64(pod.claims.grace()))
+	pod.shared.grace.Store(int64(pod.plan.Grace()))
 	pod.shared.notClaiming.Store(pod.claimsSuspended(now))
 }
 
@@ -130,10 +133,7 @@ func (pod *Pod) handleClockRewind(now clock.Reading) {
 	}
 
 	pod.env.Since -= back
-	for i := range pod.jobs.timed.heap { // an equal shift preserves the heap order
-		pod.jobs.timed.heap[i].when -= back
-		pod.jobs.timed.heap[i].job.when -= back
-	}
+	pod.plan.Rewind(back)
 	for _, job := range pod.jobs.byKey {
 		if job.writeBy != 0 {
 			job.writeBy -= back
@@ -145,9 +145,6 @@ func (pod *Pod) handleClockRewind(now clock.Reading) {
 		}
 	}
 	pod.server.noClaimsBefore = max(0, pod.server.noClaimsBefore-back)
-	pod.claims.lastEarlyClaim = 0
-	pod.claims.lateAt = 0
-	pod.claims.lastSpread = 0
 }
 
 // checkClock suspends claims while this pod's clock is unreliable. Active runs continue.
@@ -237,12 +234,13 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	next := min(now.Store+clock.FromDuration(maxLoopSleep), pod.overrides.nextEnd)
 	if pod.mayCommit() {
-		next = min(next, pod.writeTime(), pod.nextClaimTime(now))
+		_, wake := pod.plan.Next(&plan.Batch{})
+		next = min(next, wake)
 	}
 	if pod.runs.needingWorkers() > pod.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
-	wait := min((next - now.Store).Duration(), pod.groups.sleeping.Wait(now.Mono), pod.keptWorkersWait(now), pod.lanes.wait(now.Mono))
+	wait := min((next - now.Store).Duration(), pod.groups.sleeping.Wait(now.Mono), pod.lanes.wait(now.Mono))
 	wait = min(wait, pod.queueRatesWait(now.Mono))
 	if pod.session.id != "" { // wake in time to cancel handlers if the session lapses
 		wait = min(wait, pod.fleet.sessions.TrustRemaining(now))

@@ -58,7 +58,7 @@ func (pod *Pod) awaitOutputs(job *heldJob, tokens []uint64) bool {
 			case err != nil:
 				now.Store += step.OwnerRecheckInterval
 			}
-			pod.jobs.timed.push(job, now.Store)
+			pod.plan.SetTimer(&job.entry, now.Store)
 		})
 	})
 	return true

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -34,7 +35,6 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		controlChanged: make(chan struct{}, 1),
 		fleet:          fleetState{unserved: map[string]clock.Micros{}, assigner: assign.NewAssigner(stripes)},
 		jobs:           jobTable{byKey: map[string]*heldJob{}},
-		claims:         newClaimPlanner(opts.Queues),
 		runs:           heldRuns{byClaim: map[string]*heldRun{}, adopted: adoptedRuns{}},
 		stopLoop:       make(chan struct{}),
 		stopDispatcher: make(chan struct{}),
@@ -47,6 +47,8 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 	pod.self.admission = pod.admission.Status()
 	pod.allStripes = pod.newReader().stripes(0, stripes)
 	pod.lanes = newHeldLanes(pod)
+	pod.plan = plan.New(plan.Config{Workers: opts.Concurrency, TaskWorkers: opts.Concurrency - opts.ReservedWorkers, Queues: opts.Queues}, &pod.lanes)
+	pod.groups.plan = pod.plan
 	pod.queueRates = newQueueRates(pod)
 	pod.clients.owners.pod = pod
 

@@ -76,7 +76,7 @@ func (pod *Pod) handlePermitWrite(r *queueRate, write *groupWrite, now clock.Rea
 // wait for the next write, so a short window needs frequent ones.
 func (pod *Pod) writeGap(r *queueRate) time.Duration {
 	const shortest, longest = 20 * time.Millisecond, 100 * time.Millisecond
-	return max(shortest, min(r.override.Rate.Per/25, longest), 3*pod.roundTrip()/2)
+	return max(shortest, min(r.override.Rate.Per/25, longest), 3*pod.plan.RoundTrip()/2)
 }
 
 // pauseAfter leaves a gap for each pod in the record. Its length is random, so that some gaps are long

@@ -3,6 +3,7 @@ package pod
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/plan"
 )
 
 // handleRecord processes a record that was read by a prefetch, by a sweep or after a change
@@ -37,7 +38,7 @@ func (pod *Pod) handleRecord(read *heldJob, now clock.Reading) {
 	}
 	job.lost = job.spec.Group != "" && pod.heldElsewhere(job, now.Store)
 	mayHaveNewRun := newer && len(job.runs) > 0 // a run that was just assigned must be accepted in time
-	if job.queue == nil || job.due < job.when || mayHaveNewRun {
+	if job.due < job.entry.Time() || mayHaveNewRun {
 		pod.requeue(job, now)
 	}
 }
@@ -52,8 +53,8 @@ func (pod *Pod) holdNewJob(job *heldJob, now clock.Reading) {
 			pod.lanes.Observe(&o)
 			return
 		}
-		pod.jobs.byKey[job.rec.Key] = job // its retention or deadline has ended, or it is in the wrong line
-		pod.jobs.chores.push(job, now.Store)
+		pod.jobs.hold(job) // its retention or deadline has ended, or it is in the wrong line
+		pod.plan.Wait(&job.entry, job.spec, plan.Nothing, now.Store)
 		return
 	}
 	job.lost = pod.hasAssignedRun(job) // the pod then holds the job for that run, not for its entry
@@ -63,7 +64,7 @@ func (pod *Pod) holdNewJob(job *heldJob, now clock.Reading) {
 		}
 	}
 
-	pod.jobs.byKey[job.rec.Key] = job
+	pod.jobs.hold(job)
 	pod.startAssignedRuns(job, now)
 	pod.requeue(job, now)
 }
@@ -75,7 +76,7 @@ func (pod *Pod) handleMissing(job *heldJob, now clock.Reading) {
 	for _, held := range job.runs {
 		if held.needsRenewal() {
 			job.queueClaimRenewal(held)
-			pod.jobs.timed.push(job, now.Store)
+			pod.plan.SetTimer(&job.entry, now.Store)
 		}
 	}
 }

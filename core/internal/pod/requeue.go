@@ -1,12 +1,15 @@
 package pod
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/plan"
+	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -15,12 +18,14 @@ import (
 // the job.
 func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	if job.inFlight {
-		pod.updateWriting(job, now)
+		if job.change != nil && (len(job.events) > job.change.events || job.hasReservedSlot()) { // either can let the next step claim
+			pod.reserveDuringWrite(job, now.Store)
+		}
 		return
 	}
-	pod.dequeue(job)
+	pod.plan.Remove(&job.entry)
 	if job.change != nil {
-		pod.jobs.timed.push(job, now.Store)
+		pod.plan.SetTimer(&job.entry, now.Store)
 		return
 	}
 
@@ -36,43 +41,75 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	if job.lost {
 		pod.groups.withdraw(job)
 	}
-	if job.hasReservedSlot() {
-		if len(job.events)+len(job.runs) == 0 {
-			pod.claims.granted().push(job, min(job.due, now.Store))
-			return
-		}
-		pod.claims.awaitOverlap(job, now.Store)
+	pod.schedule(job, now)
+}
+
+// schedule gives a job that has no write in flight its timer and its place in the order.
+func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
+	held, renewal := pod.willClaim(job, now.Store), pod.nextRenewal(job)
+	job.waitsWithSlot = job.hasReservedSlot()
+	switch {
+	case job.waitsWithSlot:
+		pod.plan.Wait(&job.entry, job.spec, plan.WorkerForSlot, job.due)
+	case held && job.waitingSince != 0 && job.due <= now.Store:
+		pod.plan.Wait(&job.entry, job.spec, plan.Worker, job.waitingSince)
+	default:
+		job.waitingSince = 0
 	}
 
-	// An overdue entry must not make the write overdue, because the job would then pass the queued jobs.
-	held := pod.willClaim(job, now.Store)
-	if len(job.events) > 0 {
-		at := pod.claims.eventTime(job, now)
+	// A job with other business is also stepped when it is due, because a renewal or a skipped fire time
+	// must not wait for a worker. An overdue entry must not make that timer overdue too.
+	switch {
+	case len(job.events) > 0:
+		at := job.eventTime(pod.plan, now)
 		if held {
 			at = min(at, max(job.due, now.Store))
 		}
-		pod.jobs.timed.push(job, at)
-		return
-	}
-
-	renew := pod.nextRenewal(job)
-	switch {
-	case renew != 0: // use the timed queue, so that a renewal never waits for a free worker slot
+		pod.plan.SetFlexibleTimer(&job.entry, at)
+	case renewal != 0:
 		if held {
-			renew = min(renew, max(pod.claims.claimableAt(job), now.Store))
+			renewal = min(renewal, max(job.claimableAt(pod.plan.Lead()), now.Store))
 		}
-		pod.jobs.timed.push(job, renew)
-	case held && job.isChore():
-		pod.jobs.chores.push(job, job.due)
-	case held && job.spec.IsDelivery():
-		pod.claims.receiverOf(job.spec).waiting.push(job, job.due)
-	case held && !job.spec.NeedsWorker():
-		pod.jobs.timed.push(job, job.due)
+		pod.plan.SetTimer(&job.entry, renewal)
+	case job.waitsWithSlot || job.waitingSince != 0: // it has its place
+	case held && !job.isChore() && !job.spec.NeedsWorker() && !job.spec.IsDelivery():
+		pod.plan.SetTimer(&job.entry, job.due)
 	case held:
-		pod.claims.hold(job)
+		job.wait(pod.plan)
 	case len(job.runs) == 0:
 		pod.forget(job)
 	}
+}
+
+// wait gives a job without other business its place in the order.
+func (job *heldJob) wait(p *plan.Plan) {
+	need, since := plan.Worker, job.due
+	switch {
+	case job.isChore():
+		need = plan.Nothing
+	case job.spec.IsDelivery():
+		need = plan.Receiver
+	case simswitch.BreakClaimTime:
+		since = assign.BucketStart(assign.BucketOf(job.due) + 1)
+	case job.claimableAhead():
+		need = plan.EarlyAllowance
+	}
+	p.Wait(&job.entry, job.spec, need, since)
+}
+
+// claimableAt returns the time at which the job's entry should be claimed.
+func (job *heldJob) claimableAt(lead clock.Micros) clock.Micros {
+	if job.claimableAhead() {
+		return job.due - lead
+	}
+	return job.due
+}
+
+// keepMargin returns how much later than planned another pod may have prefetched a bucket from a
+// slow store. The margin is capped because an entry held by two pods causes a conflict, and
+// conflicts slow the store further.
+func (pod *Pod) keepMargin() clock.Micros {
+	return 20*clock.Millisecond + min(2*clock.FromDuration(pod.plan.RoundTrip()), 130*clock.Millisecond)
 }
 
 // isChore reports whether the step for the job's entry cannot claim a run, so that any pod can
@@ -84,14 +121,21 @@ func (job *heldJob) isChore() bool { return job.state.Idle() || job.spec.WaitsIn
 func (pod *Pod) releaseOrAwaitWorker(job *heldJob, budget int, now clock.Reading) {
 	due := job.rec.Queue != keyspace.WaitingQueue && job.due <= now.Store && pod.willClaim(job, now.Store)
 	lacksWorker := due && budget <= 0 && !job.isChore() && job.spec.NeedsWorker() && pod.canRun(job.spec)
-	if lacksWorker && len(job.runs) == 0 {
-		pod.claims.hold(job)
-		return
+	switch {
+	case job.hasReservedSlot() && budget <= 0:
+		job.waitsWithSlot = true
+		pod.plan.Wait(&job.entry, job.spec, plan.WorkerForSlot, job.due)
+		pod.setRenewalTimer(job, now)
+	case !lacksWorker:
+		pod.release(job, now)
+	case len(job.runs) == 0 && job.waitingSince == 0:
+		job.wait(pod.plan)
+	default:
+		// The place does not depend on the due time, because a backlog of old fire times would take every worker.
+		job.waitingSince = cmp.Or(job.waitingSince, now.Store)
+		pod.plan.Wait(&job.entry, job.spec, plan.Worker, job.waitingSince)
+		pod.setRenewalTimer(job, now)
 	}
-	if lacksWorker {
-		pod.claims.awaitOverlap(job, now.Store)
-	}
-	pod.release(job, now)
 }
 
 // willClaim reports whether it is up to this pod to claim the job's entry.
@@ -108,7 +152,7 @@ func (pod *Pod) willClaim(job *heldJob, now clock.Micros) bool {
 // case if the entry's bucket has already been prefetched, because the assigned pod would not find
 // the entry in time.
 func (pod *Pod) keepsEntry(due, now clock.Micros) bool {
-	return pod.drainState.claimsAt(due) && pod.shared.wasRead(due, now+pod.claims.keepMargin())
+	return pod.drainState.claimsAt(due) && pod.shared.wasRead(due, now+pod.keepMargin())
 }
 
 // shouldHandOff reports whether the pod should announce an entry to another pod instead of keeping
@@ -162,22 +206,16 @@ func (pod *Pod) renewalTime(held *heldRun) clock.Micros {
 	return t
 }
 
-// dequeue removes a job from its queue, and frees the worker that awaitListing may have kept for it.
-func (pod *Pod) dequeue(job *heldJob) {
-	job.unqueue()
-	delete(pod.claims.listing, job)
-}
-
 // release gives up an entry that this pod cannot act on at present. Another pod's sweep will find
 // the entry. The job stays queued if it has claims to renew, or if this pod must try the entry later.
 func (pod *Pod) release(job *heldJob, now clock.Reading) {
-	pod.dequeue(job)
+	pod.plan.Remove(&job.entry)
 	next := pod.nextRenewal(job)
 	if at := pod.nextTry(job, now); at != 0 && (next == 0 || at < next) {
 		next = at
 	}
 	if next != 0 {
-		pod.jobs.timed.push(job, max(next, now.Store+10*clock.Millisecond))
+		pod.plan.SetTimer(&job.entry, max(next, now.Store+10*clock.Millisecond))
 		return
 	}
 	if len(job.runs) == 0 {
@@ -196,12 +234,11 @@ func (pod *Pod) nextTry(job *heldJob, now clock.Reading) clock.Micros {
 
 // forget removes a job from the pod's job table and queues.
 func (pod *Pod) forget(job *heldJob) {
-	pod.dequeue(job)
+	pod.plan.Remove(&job.entry)
 	if job.turn != nil {
 		pod.settleTurn(pod.detachTurn(job), job, pod.lastWake)
 	}
 	pod.groups.withdraw(job)
-	delete(pod.claims.overlapping, job)
 	if pod.jobs.byKey[job.rec.Key] == job {
 		delete(pod.jobs.byKey, job.rec.Key)
 	}
@@ -211,7 +248,7 @@ func (pod *Pod) forget(job *heldJob) {
 // trigger and will hold the entry next. Claiming such an entry would cause a conflict. It returns
 // false once the entry is a grace period overdue, in case the other pod fails to claim it.
 func (pod *Pod) heldElsewhere(job *heldJob, now clock.Micros) bool {
-	if now >= job.due+pod.claims.grace() {
+	if now >= job.due+pod.plan.Grace() {
 		return false
 	}
 	other := func(session string) bool {
@@ -257,4 +294,10 @@ func (pod *Pod) serves(job *heldJob, now clock.Reading) bool {
 	}
 	pod.checkServed(job.spec.HandlerName(), job.rec.Key, job.state.Cursor, now)
 	return false
+}
+
+func (pod *Pod) setRenewalTimer(job *heldJob, now clock.Reading) {
+	if renewal := pod.nextRenewal(job); renewal != 0 {
+		pod.plan.SetTimer(&job.entry, max(renewal, now.Store+10*clock.Millisecond))
+	}
 }

@@ -62,9 +62,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	if !job.spec.NeedsWorker() {
 		pod.runs.workerless++
 	}
-	if job.spec.IsDelivery() {
-		pod.claims.receiverOf(job.spec).active++
-	}
+	pod.plan.Occupy(held.spec, workerNeededFrom(&held.run, held.spec))
 	if t := job.turn; t != nil {
 		job.turn = nil
 		held.turn = t
@@ -102,7 +100,6 @@ func (pod *Pod) dispatch(held *heldRun, now clock.Micros) {
 		})
 		return
 	}
-	held.early = claimedEarly(&held.run, held.spec, now)
 	pod.runs.dispatcher.add(held, held.due)
 }
 
@@ -114,9 +111,7 @@ func (pod *Pod) freeWorker(held *heldRun) {
 	if !held.spec.NeedsWorker() {
 		pod.runs.workerless--
 	}
-	if held.spec.IsDelivery() {
-		pod.claims.receiverOf(held.spec).active--
-	}
+	pod.plan.Vacate(held.spec, workerNeededFrom(&held.run, held.spec))
 	if held.turn != nil {
 		pod.lanes.FreeWorker(held.turn)
 	}
@@ -211,7 +206,7 @@ func (pod *Pod) stopUnrenewedRuns(now clock.Reading) {
 func (pod *Pod) handleCompletion(c *completion, now clock.Reading) {
 	pod.freeWorker(c.run)
 	if c.eventType == step.EventFinished {
-		pod.claims.rate.observeFinish(now.Mono, (c.At - c.Started).Duration())
+		pod.plan.ObserveFinish((c.At - c.Started).Duration())
 	}
 	c.run.mu.Lock()
 	abandoned := c.run.abandoned
@@ -233,9 +228,7 @@ func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Readi
 	}
 	job := held.job
 	job.events = append(job.events, event)
-	if job.awaitsStore() {
-		pod.updateWriting(job, now)
-	} else {
+	if job.inFlight || job.change == nil { // a resend keeps its delay
 		pod.requeue(job, now)
 	}
 }

@@ -19,7 +19,7 @@ type sharedState struct {
 	maintenance  atomic.Pointer[records.Maintenance] // nil until it has been read
 	move         atomic.Pointer[meta.Move]           // the store's latest migration; nil if there was none
 	view         atomic.Pointer[fleet.View]
-	late         atomic.Int64 // lateness of the pod's most recent claim, in microseconds
+	overload     atomic.Bool  // see plan.Load
 	grace        atomic.Int64 // current grace period, in microseconds
 	leads        readLeads
 	idle         idlePeriod

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -31,10 +32,10 @@ type Pod struct {
 
 	session    ownSession // the session under which the pod claims triggers
 	server     serverState
-	fleet      fleetState   // the pod's view of the other pods
-	jobs       jobTable     // jobs that the pod holds
-	claims     claimPlanner // entries waiting to be claimed
-	runs       heldRuns     // claimed runs
+	fleet      fleetState // the pod's view of the other pods
+	jobs       jobTable   // jobs that the pod holds
+	plan       *plan.Plan
+	runs       heldRuns // claimed runs
 	groups     heldGroups
 	overrides  heldOverrides
 	queueRates []*queueRate
@@ -120,9 +121,8 @@ func (f *fleetState) reconnected(session string) bool {
 
 // A jobTable contains the jobs that the pod holds.
 type jobTable struct {
-	byKey  map[string]*heldJob
-	timed  jobQueue // jobs with pending events, retries or claim renewals
-	chores jobQueue // records to move to a lane or to remove, which needs no worker
+	byKey       map[string]*heldJob
+	refreshedAt time.Duration // see refreshOverdue
 }
 
 // heldRuns are the runs that the pod has claimed.
@@ -151,38 +151,22 @@ func (r *heldRuns) holds(claim string) bool { return r.byClaim[step.OriginalClai
 
 // commitState tracks the pod's writes to the store.
 type commitState struct {
-	inFlight       int           // number of batches in flight
-	opsInFlight    int           // number of their operations
-	pendingClaims  int           // number of triggers claimed by pending changes
-	earlyClaims    int           // those of them that are claimed before they are due
-	deliveryClaims int           // number of pending claims that deliver a notification
-	completed      completionLog // recently stored completions
-	spareBatches   []*batch      // free list of batches
-	spareChanges   []*change     // free list of changes
+	inFlight     int           // number of batches in flight
+	opsInFlight  int           // number of their operations
+	completed    completionLog // recently stored completions
+	spareBatches []*batch      // free list of batches
+	spareChanges []*change     // free list of changes
 }
 
 // recycle puts a batch's buffers on the free list. Every change in the batch must have a definite
 // result, so that nothing still refers to the batch's operations.
 func (c *commitState) recycle(b *batch) {
-	if len(c.spareBatches) == maxBatches || cap(b.states) > maxBatchOps<<10 {
+	if len(c.spareBatches) == maxBatches || cap(b.states) > plan.MaxBatch<<10 {
 		return
 	}
 	clear(b.jobs)
 	clear(b.ops)
 	c.spareBatches = append(c.spareBatches, &batch{jobs: b.jobs[:0], ops: b.ops[:0], states: b.states[:0]})
-}
-
-// dropChange clears a job's pending change, whether or not it was applied.
-func (c *commitState) dropChange(job *heldJob) {
-	if job.change != nil {
-		c.pendingClaims -= job.change.claims
-		c.earlyClaims -= job.change.early
-		if r := job.change.receiver; r != nil {
-			r.active -= job.change.claims
-			c.deliveryClaims -= job.change.claims
-		}
-		job.change = nil
-	}
 }
 
 // maxBatches is the size of the batch free list: one for each batch in flight, plus one for the
@@ -215,4 +199,10 @@ func (a adoptedRuns) add(claim string, now time.Duration) {
 		maps.DeleteFunc(a, func(_ string, since time.Duration) bool { return now-since > adoptedRetention })
 	}
 	a[claim] = now
+}
+
+// hold adds a job to the table.
+func (t *jobTable) hold(job *heldJob) {
+	job.entry.Job = job
+	t.byKey[job.rec.Key] = job
 }

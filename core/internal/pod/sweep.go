@@ -87,7 +87,7 @@ func (r *dueReader) sweep(ctx context.Context) {
 		slept := r.pod.shared.idle.sleep(ctx, now, 2*clock.FromDuration(assign.SweepInterval), nextIdleCheck-now.Mono)
 		if !slept {
 			clock.Sleep(ctx, assign.SweepInterval)
-			if r.overloaded() {
+			if r.pod.shared.overload.Load() {
 				clock.Sleep(ctx, sweepBackoff-assign.SweepInterval)
 			}
 		}
@@ -109,17 +109,6 @@ func (r *dueReader) sweep(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// overloaded reports whether claims are late because the pod or the store cannot keep up. Late
-// claims alone do not show that: a pod that takes over a backlog also claims late.
-func (r *dueReader) overloaded() bool {
-	s := &r.pod.shared
-	slowCommits := clock.Micros(s.grace.Load()) > minGrace
-	if clock.Micros(s.late.Load()) <= assign.BacklogAfterGraces*minGrace {
-		return false
-	}
-	return slowCommits || s.behind.Load()
 }
 
 // round reads one page, and continues through a backlog while the pages have work for this pod. A

@@ -11,29 +11,24 @@ import (
 
 // A task that the task dispatcher has loaded becomes a held job, and is claimed like any other.
 
-// jobOf returns the held job of a task that has not started, or nil.
-func (pod *Pod) jobOf(t *dispatch.Task) *heldJob {
+// jobOfTurn returns the held job of a task that has not started, or nil.
+func (pod *Pod) jobOfTurn(t *dispatch.Task) *heldJob {
 	if job := pod.jobs.byKey[t.Key()]; job != nil && job.turn == t {
 		return job
 	}
 	return nil
 }
 
-// addTasks adds the claims of loaded tasks to b, but only for free workers (R17).
-func (pod *Pod) addTasks(b *batch, now clock.Reading) {
-	for t := pod.lanes.NextLoaded(); t != nil && len(b.ops) < maxBatchOps; t = pod.lanes.NextLoaded() {
-		switch job := pod.holdTask(t, now); {
-		case job == nil || !pod.admitTurn(job, now): // the turn has moved on
-		case !t.HasPermit():
-			pod.lanes.Cancel(t)
-		case pod.hasWorkerFor(t, now):
-			pod.lanes.Claim(t)
-			pod.add(b, job, 1, noLead, now)
-		case now.Mono-t.Since() < stallThreshold:
-			return
-		default: // a job has taken the worker, and a more urgent task may need the next one
-			pod.lanes.Preempt(t)
-		}
+// addTask adds the claim of a loaded task to b, or moves its turn on.
+func (pod *Pod) addTask(b *batch, t *dispatch.Task, now clock.Reading) {
+	switch job := pod.holdTask(t, now); {
+	case job == nil || !pod.admitTurn(job, now): // the turn has moved on
+	case !t.HasPermit():
+		pod.lanes.Cancel(t)
+	default:
+		pod.lanes.Claim(t)
+		pod.plan.Remove(&job.entry)
+		pod.add(b, job, 1, 0, now)
 	}
 }
 
@@ -55,7 +50,7 @@ func (pod *Pod) holdTask(t *dispatch.Task, now clock.Reading) *heldJob {
 		pod.lanes.Settle(t, new(loaded.observation(now.Store)))
 	default:
 		loaded.turn = t
-		pod.jobs.byKey[t.Key()] = loaded
+		pod.jobs.hold(loaded)
 		return loaded
 	}
 	return nil

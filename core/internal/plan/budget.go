@@ -1,0 +1,84 @@
+package plan
+
+import (
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/lane"
+)
+
+// free returns how many more runs could start at once, including the reserved workers. A run that was
+// claimed early takes no worker until it is due, because frequent jobs would otherwise keep idle
+// workers from everything else.
+func (p *Plan) free() int {
+	if !p.MayClaim() {
+		return 0
+	}
+	return p.config.Workers - p.workers.claimed + len(p.workers.early)
+}
+
+// keptForSlots returns the number of free workers that only jobs with a slot or a slot request may take.
+func (p *Plan) keptForSlots() int { return min(p.workers.forSlots, p.maxForSlots()) }
+
+// keptForTasks returns the number of free workers that no job may take.
+func (p *Plan) keptForTasks() int {
+	if p.inBurst() {
+		return p.tasks.Reserved()
+	}
+	return 0
+}
+
+// kept returns the number of free workers that a job without a slot may not take.
+func (p *Plan) kept() int { return p.keptForSlots() + p.keptForTasks() }
+
+// WorkersForTasks returns the number of free workers that tasks may reserve, and the priority that
+// those tasks must exceed (R39).
+func (p *Plan) WorkersForTasks() (free, above int) {
+	switch priority, due := p.waiting.duePriority(p.now.Store); {
+	case !due:
+		return p.free() - p.workers.forJobs, lane.AnyPriority
+	case p.inBurst():
+		share := max(1, p.config.Workers/2) - p.tasks.Workers() + p.tasks.Reserved()
+		return min(p.free(), share), priority
+	}
+	return 0, lane.AnyPriority
+}
+
+// burstAfter is how long due jobs must have taken every free worker before they count as a burst.
+const burstAfter = 250 * time.Millisecond
+
+func (p *Plan) inBurst() bool { return p.burstSince != 0 && p.now.Mono-p.burstSince >= burstAfter }
+
+// checkBurst ends a burst when no job is due. A pod with one worker cannot share it, so the jobs start
+// over after each task.
+func (p *Plan) checkBurst() {
+	taskHasOnlyWorker := p.config.Workers == 1 && p.tasks.Workers() > p.tasks.Reserved()
+	if p.waiting.oldest() > p.now.Store || taskHasOnlyWorker {
+		p.burstSince = 0
+	}
+}
+
+// Budget returns how many runs a [Write] of a job may claim. A job that has a group slot or has
+// requested one is ahead of the order. Any other job must not pass jobs that wait for the same workers.
+func (p *Plan) Budget(spec *jobdef.Spec, aheadOfOrder bool) int { //nolint:revive // the flag describes the job
+	switch {
+	case !p.MayClaim():
+		return 0
+	case spec.IsDelivery():
+		return p.config.Workers - p.receiverOf(spec).active
+	case !spec.NeedsWorker():
+		return 1
+	}
+
+	budget := p.free()
+	if spec.ClaimsAhead() {
+		budget = p.earlyAllowance()
+	}
+	switch {
+	case aheadOfOrder: // a kept worker may be the job's own
+		return budget
+	case p.Backlogged() && (budget <= MaxBatch || spec.Group != ""): // a slot would put it ahead of the order
+		return 0
+	}
+	return budget - p.keptForSlots()
+}
