@@ -30,7 +30,7 @@ func (s *Scheduler) ArchiveAudit(keep func(context.Context, []AuditEntry) error)
 // any other pod would discard the entries.
 func (h *podHost) auditDuty() duty.Duty {
 	hasArchive := func(info *fleet.Info) bool { return info.ArchivesAudit }
-	knowsAudit := func(info *fleet.Info) bool { return info.Migrates } // both features came with the same version
+	knowsAudit := func(info *fleet.Info) bool { return info.Generation() >= fleet.Version3 }
 	since := h.scheduler.clock.StoreTime() - clock.Day
 	trim := func(ctx context.Context) time.Duration {
 		now := h.scheduler.clock.StoreTime()

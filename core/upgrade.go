@@ -28,7 +28,7 @@ func (s *Scheduler) Upgrade(ctx context.Context) (Upgrade, error) {
 	u := Upgrade{Level: level, Latest: meta.LatestLevel, Incomplete: !complete}
 	peers, err := fleet.ListPeers(ctx, s.store)
 	for _, peer := range peers {
-		if !peer.Status.TakesOffers {
+		if peer.Status.Generation() < fleet.Version5 {
 			u.OlderPods = append(u.OlderPods, peer.Pod)
 		}
 	}

@@ -133,11 +133,13 @@ func newStuck(tasks []string, group string) (stuck fleet.Stuck) {
 func newPeer(t *testing.T, d *datadriven.TestData, name string) *fleet.Peer {
 	t.Helper()
 	peer := &fleet.Peer{Status: fleet.Info{
-		Queues: []string{queue}, Handlers: []string{handler}, Free: 1, TakesOffers: true,
-		Ejects: !d.HasArg("older"), Backlog: d.HasArg("busy") || d.HasArg("stalled"), Isolating: d.HasArg("isolating"),
+		Queues: []string{queue}, Handlers: []string{handler}, Free: 1,
+		Backlog: d.HasArg("busy") || d.HasArg("stalled"), Isolating: d.HasArg("isolating"),
 		Stuck: newStuck(argument[[]string](t, d, "stuck"), argument[string](t, d, "group")),
 	}}
 	peer.ID = name
+	peer.Status.SetCurrentGeneration()
+	peer.Status.Ejects = !d.HasArg("older")
 	if d.HasArg("busy") {
 		peer.Status.Flows = map[string]fleet.Flow{queue: {Started: 1}}
 	}

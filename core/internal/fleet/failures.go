@@ -38,7 +38,7 @@ func (p *Info) dropFailures() {
 
 // Fails reports whether the latest attempts with a queue and a qualified handler have all failed on the pod.
 func (p *Info) Fails(queue, handler string) bool {
-	if !p.Ejects {
+	if p.Generation() < Version6 {
 		return slices.Contains(p.Failing, handler)
 	}
 	return slices.ContainsFunc(p.Failures, func(f Failure) bool { return f.Queue == queue && f.Handler == handler || f == Failure{} })
@@ -53,7 +53,7 @@ func (p *Info) leavesShare(queue, handler string) bool {
 
 // AllEject reports whether all pods follow R47 and R49, which those of version 0.5.0 and earlier do not.
 func (v *View) AllEject() bool {
-	return v == nil || !slices.ContainsFunc(v.All, func(peer *Peer) bool { return !peer.Status.Ejects })
+	return v == nil || !slices.ContainsFunc(v.All, func(peer *Peer) bool { return peer.Status.Generation() < Version6 })
 }
 
 // Ejected returns the sessions that count as lacking a handler in a queue, because it fails there. It

@@ -9,7 +9,9 @@ import (
 func TestEjectedPodsLeaveTheirShareOnlyIfOthersTakeIt(t *testing.T) {
 	t.Parallel()
 	pod := func(id string, failure Failure) *Peer {
-		peer := &Peer{Status: Info{Queues: []string{"q"}, Handlers: []string{"h"}, TakesOffers: true, Ejects: id != "older"}}
+		peer := &Peer{Status: Info{Queues: []string{"q"}, Handlers: []string{"h"}}}
+		peer.Status.SetCurrentGeneration()
+		peer.Status.Ejects = id != "older"
 		peer.ID = id
 		failure.Queue, failure.Handler = "q", "h"
 		peer.Status.SetFailures([]Failure{failure})
@@ -42,7 +44,8 @@ func TestPodWhoseFailuresDoNotFitIntoAHeartbeatIsNotHealthy(t *testing.T) {
 	for i := range 2000 {
 		failures = append(failures, Failure{Queue: "q", Handler: fmt.Sprint("handler-", i), Ejected: 1})
 	}
-	info := Info{Ejects: true}
+	var info Info
+	info.SetCurrentGeneration()
 	info.SetFailures(failures)
 	data, err := encodeInfo(&info)
 	if err != nil {

@@ -39,12 +39,12 @@ type Info struct {
 	ClaimsUntil       clock.Micros        `json:"until,omitempty"` // when a draining pod stops claiming; version 0.1.0 ignores this and takes over at once
 	Full              bool                `json:"full,omitempty"`
 	ClockOff          bool                `json:"off,omitempty"`    // not claiming: the store has no clock, and the pod's clock is wrong or unchecked
-	Migrates          bool                `json:"mv,omitempty"`     // the pod follows the rules of migrations (R33) and of maintenance (R36)
-	Lanes             bool                `json:"lanes,omitempty"`  // the pod serves its share of the lanes (R38)
+	Migrates          bool                `json:"mv,omitempty"`     // read it through Generation
+	Lanes             bool                `json:"lanes,omitempty"`  // read it through Generation
 	Backlog           bool                `json:"behind,omitempty"` // the pod has tasks that it cannot start
 	Held              []string            `json:"held,omitempty"`
 	HeldStrictly      []string            `json:"strict,omitempty"`
-	Monitors          bool                `json:"mon,omitempty"` // see core.Pod.Monitors
+	Monitors          bool                `json:"mon,omitempty"` // read it through Generation
 	Finishing         []string            `json:"fin,omitempty"`
 	Cordoned          bool                `json:"cordon,omitempty"`
 	Overrides         *uint64             `json:"ov,omitempty"` // version of the overrides that the pod obeys (R54); nil if it ignores them
@@ -58,10 +58,10 @@ type Info struct {
 	Flows             map[string]Flow     `json:"flow,omitempty"` // by queue
 	Failing           []string            `json:"fail,omitempty"` // the handlers of Failures, for pods of version 0.5.0
 	Failures          []Failure           `json:"fails,omitempty"`
-	Ejects            bool                `json:"ej,omitempty"` // see View.AllEject
+	Ejects            bool                `json:"ej,omitempty"` // read it through Generation
 	Stuck             Stuck               `json:"stuck,omitzero"`
 	Isolating         bool                `json:"alone,omitempty"` // the pod starts no tasks because of a last attempt (R49)
-	TakesOffers       bool                `json:"takes,omitempty"` // the pod sends and takes offers (R52)
+	TakesOffers       bool                `json:"takes,omitempty"` // read it through Generation
 	NeededHelp        clock.Micros        `json:"help,omitempty"`  // when a pod with waiting tasks last sent an offer or failed to read them
 
 	// The following fields are only for health checks.

@@ -192,7 +192,7 @@ func (m *migrator) checkPods(ctx context.Context, e *endpoint, name string) ([]*
 	})
 	var old []string
 	for i := range pods {
-		if !pods[i].Status.Migrates {
+		if pods[i].Status.Generation() < fleet.Version3 {
 			old = append(old, pods[i].Pod)
 		}
 	}

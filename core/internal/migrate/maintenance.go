@@ -134,7 +134,7 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, arrived records.Maint
 			Held:     p.Status.Held,
 			Cordoned: p.Status.Cordoned,
 		})
-		return p.Status.Migrates && !confirmed // an older pod never confirms
+		return p.Status.Generation() >= fleet.Version3 && !confirmed // an older pod never confirms
 	})
 }
 

@@ -52,7 +52,7 @@ func (m *migrator) checkOverrides(ctx context.Context, list records.Overrides) (
 	}
 	pods, err := storeio.Read(ctx, m.to.Conn, fleet.ListPeers, m.to.store)
 	for _, p := range pods {
-		if p.Status.Overrides == nil {
+		if p.Status.Generation() < fleet.Version5 {
 			warnings = append(warnings, fmt.Sprintf("pod %s of the target ignores the overrides of groups and queues; upgrade it", p.Pod))
 		}
 	}
