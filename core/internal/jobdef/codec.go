@@ -2,7 +2,6 @@ package jobdef
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"unique"
@@ -90,12 +89,10 @@ func DecodeSpec(b []byte) (*Spec, error) {
 
 // spec converts a stored form of the given size in bytes.
 func (v *specJSON) spec(size int) (*Spec, error) {
-	v.unhideTiming()
-	hidden := errors.Join(v.unhide(), v.unlistNeeds())
-	job := v.job()
-	if hidden != nil {
-		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, hidden)
+	if err := v.reveal(); err != nil {
+		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", v.ID, err)
 	}
+	job := v.job()
 	if job.ID == "" {
 		return nil, fmt.Errorf("cannot decode the job's definition: %w", &fastjson.Error{
 			Field: "id", Problem: "the field is missing",

@@ -60,7 +60,7 @@ func TestSpecForNewerPods(t *testing.T) {
 	for _, handler := range []string{"", "send"} {
 		s := NewSpec(Job{ID: "a", Handler: handler, Schedule: schedule.Every(time.Hour)}, 7)
 		v := specJSON{Rev: s.Rev, JobJSON: s.ToJSON()}
-		v.hideFromOldPods()
+		v.hideHandler()
 		b := format.MarshalPlain(v)
 		var old JobJSON
 		if err := json.Unmarshal(b, &old); err != nil || old.Handler != newerHandler {

@@ -24,7 +24,7 @@ type feature struct {
 	name     string // part of the stored format; lowercase letters and hyphens
 	since    generation
 	handler  string // the only handler to which the feature applies; "" for all
-	timing   bool   // version 0.1.0 would misread the schedule; see codec_timing.go
+	timing   bool   // version 0.1.0 would misread the schedule; see hideTiming
 	jobsOnly bool   // no enqueued task can use the feature
 	used     func(*Job) bool
 }

@@ -1,6 +1,7 @@
 package jobdef
 
 import (
+	"bytes"
 	"encoding/json"
 	"strings"
 
@@ -19,15 +20,10 @@ func SalvageSpec(record *storetype.Record, rev uint64) *Spec {
 	for name, value := range fields {
 		_ = json.Unmarshal(format.MarshalPlain(map[string]json.RawMessage{name: value}), &v)
 	}
-	_ = v.unhide()
+	v.Handler = revealHandler(v.Handler, v.Newer)
 	job := v.job()
 	job.ID = strings.TrimPrefix(record.Key, keyspace.JobPrefix)
-	var stored struct {
-		Schedule string `json:"schedule"`
-	}
-	_ = json.Unmarshal(fields["schedule"], &stored.Schedule)
-	_ = json.Unmarshal(fields["timing"], &stored) // if the field exists, the other schedule is a placeholder
-	job.Schedule = schedule.Unsupported(stored.Schedule)
+	job.Schedule = schedule.Unsupported(revealScheduleText(fields))
 	return newSpec(&job, rev)
 }
 
@@ -53,12 +49,9 @@ func FactsOf(rec *storetype.Record) Job {
 	}
 	var f specFacts
 	_ = json.Unmarshal(rec.Spec, &f) // a corrupt definition moves unchanged
-	for level := f.Newer; level != nil; level = level.Newer {
-		f.Handler = level.Handler
-	}
 	return Job{
 		ID:        strings.TrimPrefix(rec.Key, keyspace.JobPrefix),
-		Handler:   strings.TrimSuffix(f.Handler, newerSuffix),
+		Handler:   revealHandler(f.Handler, f.Newer),
 		Queue:     f.Queue,
 		Group:     f.Group,
 		EveryPod:  f.EveryPod,
@@ -66,4 +59,42 @@ func FactsOf(rec *storetype.Record) Job {
 		OnFailure: f.OnFailure,
 		OnEnd:     f.OnEnd,
 	}
+}
+
+// DecodeOrdered decodes an ordered task even if it needs a feature that this build lacks, and returns
+// nil for any other definition. The result may be incomplete, so it must not be run or stored.
+func DecodeOrdered(rec *storetype.Record) *Spec {
+	b := rec.Spec
+	if format.IsCompact(b) {
+		if spec, err := DecodeRecord(rec); err == nil && spec.Ordered {
+			return spec
+		}
+		return nil
+	}
+	var v specJSON
+	if json.Unmarshal(b, &v) != nil || v.Format > specFormat || !v.Ordered {
+		return nil
+	}
+	spec, _ := v.spec(len(b))
+	return spec
+}
+
+// RepeatsUnsupported reports whether stored needs a feature that this build lacks, and otherwise
+// is exactly the given job. That happens if the feature is in the payload. Storing the job again
+// would only remove the list, and so expose the job to pods that cannot run it.
+func RepeatsUnsupported(stored []byte, job *Job) bool {
+	var v specJSON
+	decoder := json.NewDecoder(bytes.NewReader(stored))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(&v) != nil || CheckFeatures(v.Needs) == nil {
+		return false
+	}
+	spec, err := v.spec(len(stored))
+	if err != nil {
+		return false
+	}
+	if job.Revision == 0 {
+		spec.Revision = 0
+	}
+	return spec.Equal(job)
 }
