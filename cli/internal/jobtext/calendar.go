@@ -14,14 +14,6 @@ func JobsUse(jobs int) string {
 	return output.Plural(jobs, "job") + " use"
 }
 
-// JobsAre returns "1 job is" or "N jobs are".
-func JobsAre(jobs int) string {
-	if jobs == 1 {
-		return "1 job is"
-	}
-	return output.Plural(jobs, "job") + " are"
-}
-
 // DayOff formats an excluded date or date range, followed by its name if it has one.
 func DayOff(d *core.DayOff) string {
 	if d.Name == "" {
