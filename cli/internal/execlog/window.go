@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -165,15 +166,11 @@ func historyIsTruncated(job *core.JobStatus) bool {
 	return known < job.Counts.Fires
 }
 
-// maxTakeOvers is how many times a run can be restarted after its pod dies under
-// [core.RecoverRerun].
-const maxTakeOvers = 5
-
 // maxAttempts returns the highest attempt number that a run of the job can reach.
 func maxAttempts(j *core.Job) int {
 	n := 1 + j.Retry.Max
 	if j.Recover == core.RecoverRerun {
-		n += maxTakeOvers
+		n += jobsyntax.MaxTakeovers
 	}
 	return n
 }

@@ -6,12 +6,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 )
 
-// maxTakeovers is the maximum number of times that a run is taken over from a dead pod. The limit
-// stops a job that crashes its pod from crashing every pod in turn. A graceful shutdown does not
-// count.
-const maxTakeovers = 5
+const maxTakeovers = jobsyntax.MaxTakeovers
 
 // SuspectTakeovers is the number of takeovers from which a run is a suspect.
 const SuspectTakeovers = 3

@@ -1,4 +1,4 @@
-// Package jobsyntax holds the rules for job IDs and labels that the engine shares with the libraries.
+// Package jobsyntax holds the syntax of job IDs and the limits that the engine shares with the libraries.
 package jobsyntax
 
 // TaskMark separates the handler from the task's own ID in a job ID.
@@ -9,3 +9,8 @@ const (
 	MaxLabels     = 32
 	MaxLabelBytes = 200 // length of a value
 )
+
+// MaxTakeovers is the maximum number of times that a run is taken over from a dead pod. The limit
+// stops a job that crashes its pod from crashing every pod in turn. A graceful shutdown does not
+// count.
+const MaxTakeovers = 5
