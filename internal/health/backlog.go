@@ -181,13 +181,11 @@ func (c *Cluster) judgeWait(p *Problem, q *core.QueueStatus) *Problem {
 func (c *Cluster) progress(task *core.Job, q *core.QueueStatus) (lastStart time.Time, limit time.Duration) {
 	able := map[string]bool{}
 	busy, reported := false, false
-	for i := range c.Pods {
-		if p := &c.Pods[i]; isLive(p, c.Now) && p.CanRun(task) {
-			able[p.Session] = true
-			busy = busy || p.Running > 0
-			if c.Now.Sub(p.Started) <= Silence { // its heartbeat may not show its first tasks yet
-				lastStart = c.Now
-			}
+	for _, p := range AblePods(c.Pods, task, c.Now) {
+		able[p.Session] = true
+		busy = busy || p.Running > 0
+		if c.Now.Sub(p.Started) <= Silence { // its heartbeat may not show its first tasks yet
+			lastStart = c.Now
 		}
 	}
 

@@ -24,11 +24,20 @@ func (o Obstacle) String() string {
 	return o.Cause + "; " + o.Remedy
 }
 
+// AblePods returns the live pods that can run the job.
+func AblePods(pods []core.Pod, job *core.Job, now time.Time) (able []*core.Pod) {
+	for i := range pods {
+		if p := &pods[i]; isLive(p, now) && p.CanRun(job) {
+			able = append(able, p)
+		}
+	}
+	return able
+}
+
 // UnservedJob explains why no live pod has the job's queue, handler, features and labels.
 func UnservedJob(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 	missing := cmp.Or(unserved(pods, queueOf(job), handlerOf(job), now), unsupported(pods, job, now))
-	canRun := func(p core.Pod) bool { return isLive(&p, now) && p.CanRun(job) }
-	if missing.Exists() || job.EveryPod == "" || slices.ContainsFunc(pods, canRun) {
+	if missing.Exists() || job.EveryPod == "" || len(AblePods(pods, job, now)) > 0 {
 		return missing
 	}
 	return Obstacle{

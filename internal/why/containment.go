@@ -20,15 +20,7 @@ func (f *Facts) waitsAsSuspect() bool {
 	return slices.ContainsFunc(f.ablePods(), func(pod *core.Pod) bool { return slices.Contains(pod.SuspectsWait, f.run.Queue) })
 }
 
-// ablePods returns the live pods that can run the job.
-func (f *Facts) ablePods() (pods []*core.Pod) {
-	for i := range f.pods {
-		if p := &f.pods[i]; p.CanRun(&f.job.Job) && f.now.Sub(p.Beat) <= health.Silence {
-			pods = append(pods, p)
-		}
-	}
-	return pods
-}
+func (f *Facts) ablePods() []*core.Pod { return health.AblePods(f.pods, &f.job.Job, f.now) }
 
 // explainContainment adds a line for each pod that may not start the job in spite of a free worker.
 func (f *Facts) explainContainment(e *Explanation) {

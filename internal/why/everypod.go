@@ -9,7 +9,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/health"
 )
 
 // worstRun picks the run to explain among the per-pod runs of one fire time. It returns the fire
@@ -33,8 +32,8 @@ func (f *Facts) explainEveryPod(e *Explanation) {
 	text := "every pod" + strings.TrimPrefix(explain.PodsOf(&f.job.Job), "on every pod") + " runs this job"
 	if f.run == nil && f.outcome == nil {
 		var names []string
-		for i := range f.pods {
-			if p := &f.pods[i]; p.CanRun(&f.job.Job) && !p.Draining && f.now.Sub(p.Beat) <= health.Silence {
+		for _, p := range f.ablePods() {
+			if !p.Draining {
 				names = append(names, p.Name)
 			}
 		}
