@@ -372,7 +372,7 @@ func coreLayers() []string {
 		"errs", "storetype", "simswitch", "lazymap", "clock", "format", "keyspace", "validate", // basics
 		"cron", "schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", "dispatch", "plan", // decisions, without I/O
 		"storeio", "records", "fleet", "duty", // store access
-		"admission", // decides from the heartbeats, without I/O
+		"admission", "slots", // decides from the heartbeats, without I/O
 		"taskindex", "migrate", "pod",
 		"core", "clustertest",
 	}

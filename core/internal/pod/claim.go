@@ -41,10 +41,6 @@ func (pod *Pod) fillBatch(b *batch, now clock.Reading) {
 				pod.add(b, job, pod.budgetFor(job), pod.plan.Lead(), now)
 			}
 		case plan.Claim:
-			if job.waitsWithSlot && !job.hasReservedSlot() { // the reservation has expired
-				pod.requeue(job, now)
-				continue
-			}
 			job.waitingSince = 0
 			pod.add(b, job, action.Budget, action.Lead, now)
 		case plan.ClaimTask:
@@ -72,7 +68,7 @@ func (pod *Pod) budgetFor(job *heldJob) int {
 	if job.spec.WaitsInLane() || job.rec.Queue == keyspace.WaitingQueue {
 		return 0 // only a turn claims from a lane
 	}
-	return pod.plan.Budget(job.spec, job.hasSlotOrRequest())
+	return pod.plan.Budget(job.spec, job.aheadOfOrder())
 }
 
 // workerNeededFrom returns when a claimed run needs its worker. A manual run needs one at once,

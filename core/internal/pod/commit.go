@@ -56,7 +56,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 
 	pod.queueClaimRenewals(job, now)
 	env := pod.envFor(job, budget, lead, now)
-	if job.spec.Group != "" && !pod.requestGroupSlot(job, &env, now) {
+	if job.spec.Group != "" && !pod.requestSlot(job, &env, now) {
 		if job.turn != nil {
 			pod.lanes.Hold(job.turn)
 		} else {
@@ -86,7 +86,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		return
 	case pod.awaitOutputs(job, effects.Recovered):
 		return
-	case pod.keepsWaiting(job, &env, &effects):
+	case job.keepsWaiting(&env, &effects):
 		pod.requeue(job, now)
 		return
 	case job.needsNoWrite(&effects, now.Store) && state.Lane == job.state.Lane:

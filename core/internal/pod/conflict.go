@@ -153,6 +153,7 @@ func (pod *Pod) reconcileRuns(job *heldJob, now clock.Reading) {
 			if !held.lost {
 				held.lost = true
 				job.lost = true // leave the entry to the pod that holds it
+				pod.releaseSlot(job)
 				pod.settleRun(held, now)
 			}
 			kept = append(kept, held)

@@ -11,7 +11,7 @@ func (pod *Pod) duties(output *outputPublisher) []duty.Duty {
 	all := []duty.Duty{
 		{On: duty.EveryPod, Interval: records.MaintenancePoll, AtStart: true, Wake: pod.controlChanged, Run: pod.followControl},
 		{On: duty.ClaimingPods, Interval: expiryInterval, Run: pod.newReader().expireFinished},
-		{On: duty.ClaimingPods, Interval: groupExpiryInterval, Run: (&groupExpirer{pod: pod}).run},
+		{On: duty.ClaimingPods, Interval: groupExpiryInterval, Run: pod.groups.expire},
 		{On: duty.ClaimingPods, Interval: failedExpiryInterval, Run: pod.newReader().expireFailed},
 		{On: duty.EveryPod, Interval: outputInterval, Run: output.publishLongRuns},
 		{On: duty.EveryPod, Interval: outputSweepInterval, Run: output.sweep},

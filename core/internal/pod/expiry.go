@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -61,7 +62,7 @@ func (r *dueReader) expireFinished(ctx context.Context) time.Duration {
 func (r *dueReader) expiryShare(now clock.Micros) []int {
 	var pods []assign.Assignee
 	for _, peer := range r.pod.shared.view.Load().All {
-		if peer.Status.Lanes {
+		if peer.Status.Generation() >= fleet.Version4 {
 			pods = append(pods, assign.NewAssignee(peer.ID, assign.Version, assign.StickyPeriod{}))
 		}
 	}

@@ -81,7 +81,8 @@ func (pod *Pod) noteServer(server, epoch string, now clock.Reading) {
 		})
 	}
 	if serverChanged || epochChanged {
-		pod.resyncGroups()
+		pod.slots.Distrust()
+		pod.tasks.Go(func() { pod.groups.findRestored(pod.base) })
 		pod.resendCompletions(now)
 	}
 }

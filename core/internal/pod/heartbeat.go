@@ -67,12 +67,8 @@ func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
 		Sticky:            pod.shared.stickyRequest(),
 		Flows:             pod.self.flows.Read(pod.clock.StoreTime()),
 		Stuck:             *pod.runs.stuck.Load(),
-		TakesOffers:       true,
-		Lanes:             true,
-		Migrates:          true,
-		Monitors:          true,
-		Ejects:            true,
 	}
+	info.SetCurrentGeneration()
 	if status := pod.self.published.Load(); status != nil {
 		info.Running = status.busy
 		info.Free -= status.busy

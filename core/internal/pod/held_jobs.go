@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/plan"
+	"github.com/belfry-io/belfry/core/internal/slots"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -27,7 +28,7 @@ type heldJob struct {
 	change     *change                // change that is in flight or whose result is unknown
 	inFlight   bool                   // a store request for this job is in flight
 	turn       *dispatch.Task         // set while the pod prepares to claim the job from its lane
-	group      *heldGroup             // the group in which the job last requested a slot
+	slot       *slots.Request         // the job's latest request, until its run is claimed
 	handedBack bool                   // a newer record was read during a write; another pod may have handed the entry to this pod
 	refusals   uint8                  // changes that a full store has rejected since the last commit, up to terseAfterRefusals
 	lost       bool                   // another pod holds the entry; reset if this pod reads the entry again
@@ -36,9 +37,8 @@ type heldJob struct {
 	taker           string // the session to which the next change hands the job; see releaseWaitingJobs
 	listings        listingRequests
 
-	entry         plan.Entry
-	waitingSince  clock.Micros // since when a job with other business has lacked a worker; 0 if it has not
-	waitsWithSlot bool
+	entry        plan.Entry
+	waitingSince clock.Micros // since when a job with other business has lacked a worker; 0 if it has not
 
 	state step.State // last because of its size, so that the other fields need few cache lines
 }
@@ -48,6 +48,7 @@ type heldRun struct {
 	run             step.Run
 	spec            *jobdef.Spec
 	job             *heldJob
+	slot            *slots.Request
 	class           holdClass      // key in runs.byClass
 	turn            *dispatch.Task // nil unless the run was claimed from a lane
 	claimed         time.Duration  // monotonic time at which the claim was committed
@@ -196,4 +197,11 @@ func (job *heldJob) lastRunBrief() bool {
 func (job *heldJob) lastRunLong() bool {
 	n := len(job.state.Recent)
 	return n > 0 && job.state.Recent[n-1].Duration() > earlyDueMaxRun
+}
+
+// Start implements slots.Run.
+func (held *heldRun) Start() (at clock.Micros, decided bool) {
+	held.mu.Lock()
+	defer held.mu.Unlock()
+	return held.started, held.began || held.done
 }

@@ -128,7 +128,7 @@ func (pod *Pod) reassignLanes(now clock.Reading) {
 
 // canOwnLanes reports whether a peer's version can read all lanes at the store's level.
 func (pod *Pod) canOwnLanes(peer *fleet.Info) bool {
-	return peer.TakesOffers || peer.Lanes && !pod.client.Upgraded()
+	return peer.Generation() >= fleet.Version5 || peer.Generation() == fleet.Version4 && !pod.client.Upgraded()
 }
 
 // rolesIn describes everything in a view that decides which lanes this pod owns and watches.

@@ -39,7 +39,7 @@ func (s *silentPods) update(view *fleet.View, self string, idle bool, now clock.
 		heardAt[peer.ID] = heard
 
 		status := &peer.Status
-		silent := status.NeededHelp > heard+maxOfferDelay || !status.TakesOffers && status.Busy()
+		silent := status.NeededHelp > heard+maxOfferDelay || status.Generation() < fleet.Version5 && status.Busy()
 		switch {
 		case !silent || peer.ID == self:
 		case idle:

@@ -29,8 +29,10 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.handleClockRewind(now)
 		pod.plan.Advance(now)
 		pod.lanes.Advance(now)
+		pod.slots.Advance(now)
 		pod.checkOverrides(now)
 		pod.readInbox(now)
+		pod.handleSlotAnswers(now)
 		pod.checkServer(now)
 		pod.refreshStale(&stale)
 		pod.checkClock(now)
@@ -44,8 +46,7 @@ func (pod *Pod) loop(stop <-chan struct{}) {
 		pod.serveLanes(now) // again, for the workers that no claim has taken
 		pod.lanes.Flush()
 		pod.publishBacklog(now)
-		pod.syncGroups(now)
-		pod.syncQueueRates(now)
+		pod.syncSlots(now)
 
 		wait := pod.sleepTime(now)
 		window := pod.plan.BatchWindow().Duration()
@@ -61,7 +62,6 @@ func (pod *Pod) preparePlan(now clock.Reading) {
 	if pod.claimsSuspended(now) {
 		conditions.ClaimsFrom = clock.Never
 	}
-	pod.expireKeptWorkers(now)
 	pod.plan.Prepare(conditions)
 }
 
@@ -172,6 +172,7 @@ func (pod *Pod) newSession(session storetype.Session, now clock.Reading) {
 	}
 	pod.session.id = session.ID
 	pod.session.claims = 0
+	pod.slots.SetSession(session.ID)
 	pod.admission.SetView(pod.fleet.view, session.ID)
 	pod.session.end = pod.shared.openScope(pod.base, session.ID)
 	pod.env.Since = now.Store               // after a store outage, other pods need time to renew their claims
@@ -179,9 +180,6 @@ func (pod *Pod) newSession(session storetype.Session, now clock.Reading) {
 		if job := held.job; !job.awaitsStore() {
 			pod.requeue(job, now)
 		}
-	}
-	for name := range pod.groups.byName { // and the slots
-		pod.groups.wake(name)
 	}
 }
 
@@ -197,6 +195,7 @@ func (pod *Pod) newSession(session storetype.Session, now clock.Reading) {
 func (pod *Pod) loseSession(id string, err error, now clock.Reading) {
 	if pod.session.id == id {
 		pod.session.id = ""
+		pod.slots.SetSession("")
 		pod.session.end(err)
 	}
 	for _, held := range pod.runs.byClaim {
@@ -208,8 +207,8 @@ func (pod *Pod) loseSession(id string, err error, now clock.Reading) {
 		}
 	}
 	for _, job := range pod.jobs.byKey {
-		if job.turn == nil && !job.awaitsStore() && job.hasReservedSlot() {
-			pod.groups.withdraw(job)
+		if job.turn == nil && !job.awaitsStore() && job.slot.Reserved() {
+			pod.releaseSlot(job)
 		}
 		if job.change != nil && !job.inFlight && job.change.session == id {
 			pod.reread(job)
@@ -240,8 +239,7 @@ func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
 	if pod.runs.needingWorkers() > pod.opts.Concurrency { // runs may be waiting for a worker slot
 		next = min(next, now.Store+clock.FromDuration(stallThreshold))
 	}
-	wait := min((next - now.Store).Duration(), pod.groups.sleeping.Wait(now.Mono), pod.lanes.wait(now.Mono))
-	wait = min(wait, pod.queueRatesWait(now.Mono))
+	wait := min((next - now.Store).Duration(), pod.slots.Wait(), pod.lanes.wait(now.Mono))
 	if pod.session.id != "" { // wake in time to cancel handlers if the session lapses
 		wait = min(wait, pod.fleet.sessions.TrustRemaining(now))
 	}

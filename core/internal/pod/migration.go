@@ -73,5 +73,6 @@ func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *
 	}
 	job.events = nil
 	job.lost = true
+	pod.releaseSlot(job)
 	pod.release(job, now)
 }

@@ -16,19 +16,6 @@ type heldOverrides struct {
 	groups  map[string]semaphore.Override
 }
 
-func (h *heldOverrides) limitsOf(spec *jobdef.Spec) semaphore.Limits {
-	return h.groups[spec.Group].LimitsOf(&spec.Job)
-}
-
-// limitOf returns the limit that a slot imposes on its group. A running task follows the overrides, so
-// that a higher limit does not have to wait for its end.
-func (h *heldOverrides) limitOf(slot *groupSlot) int {
-	if slot.run == nil {
-		return slot.request.Limit
-	}
-	return h.limitsOf(slot.run.spec).Limit
-}
-
 // checkOverrides applies the overrides after the pod has read them, and after one has expired.
 func (pod *Pod) checkOverrides(now clock.Reading) {
 	source, old := pod.shared.maintenance.Load(), pod.overrides
@@ -47,30 +34,14 @@ func (pod *Pod) checkOverrides(now clock.Reading) {
 
 	if !maps.Equal(groups, old.groups) {
 		pod.lanes.SetOverrides(groups)
-		for name, group := range pod.groups.byName {
-			if groups[name] != old.groups[name] {
-				pod.renewRequests(group)
-			}
-		}
+		pod.slots.SetOverrides(groups)
 	}
-	for _, rate := range pod.queueRates {
-		pod.setQueueRate(rate, list.OfQueue(rate.queue, now.Store))
+	for _, queue := range pod.opts.Queues {
+		override := list.OfQueue(queue, now.Store)
+		pod.slots.SetRate(queue, override)
+		pod.admission.SetQueueRate(queue, !override.Rate.IsZero())
 	}
 	pod.shared.obeyedOverrides.Store(source.OverridesVersion)
-}
-
-// renewRequests gives a group's requests their new limits. It replaces each request, so that the answer
-// to a write in flight does not count for it. Slots that were granted under the old limits match no
-// request any more, so they start nothing.
-func (pod *Pod) renewRequests(group *heldGroup) {
-	for job, old := range group.requests {
-		request := *old
-		request.Limits = pod.overrides.limitsOf(job.spec)
-		request.sent = false
-		group.requests[job] = &request
-	}
-	group.releaseSlots((*groupSlot).spare)
-	pod.groups.wake(group.name)
 }
 
 // groupOnHold reports whether a job's group is on hold. Any goroutine may call it.

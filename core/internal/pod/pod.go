@@ -3,6 +3,7 @@ package pod
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 
 	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/assign"
@@ -11,7 +12,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/plan"
+	"github.com/belfry-io/belfry/core/internal/slots"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -39,7 +42,6 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		stopLoop:       make(chan struct{}),
 		stopDispatcher: make(chan struct{}),
 		fatal:          make(chan error, 1),
-		groups:         newHeldGroups(),
 		admission:      heldAdmission{Controller: admission.New(opts.workers())},
 		overrides:      heldOverrides{nextEnd: clock.Never},
 	}
@@ -48,8 +50,15 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 	pod.allStripes = pod.newReader().stripes(0, stripes)
 	pod.lanes = newHeldLanes(pod)
 	pod.plan = plan.New(plan.Config{Workers: opts.Concurrency, TaskWorkers: opts.Concurrency - opts.ReservedWorkers, Queues: opts.Queues}, &pod.lanes)
-	pod.groups.plan = pod.plan
-	pod.queueRates = newQueueRates(pod)
+	member := keyspace.NewID()
+	pod.slots = slots.New(slots.Config{
+		Member:     member,
+		Stripes:    stripes,
+		Queues:     opts.Queues,
+		Lanes:      pod.lanes.Dispatcher,
+		Rand:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		IdleHelper: pod.isIdleHelper,
+	})
 	pod.clients.owners.pod = pod
 
 	pod.env = step.Env{
@@ -63,6 +72,8 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		NextClaim:   pod.session.nextClaim,
 	}
 	pod.fleet.sessions = fleet.NewSessionManager(client.Store, client.Clock, opts.Name, opts.SessionTTL, pod.sessionHooks())
+	pod.groups = groupRecords{member: member, client: client, sessions: pod.fleet.sessions, shared: &pod.shared, timeout: opts.SessionTTL / 2}
+	pod.groups.found = func(name string) { pod.inbox.call(func(clock.Reading) { pod.slots.Found(name) }) }
 
 	workers := &workerPool{run: pod.execute, idle: func() { pod.inbox.flush(pod.clock.Now().Mono) }, limit: opts.Concurrency}
 	pod.runs.dispatcher = newDispatcher(pod.clock, workers)

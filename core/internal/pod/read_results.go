@@ -37,6 +37,10 @@ func (pod *Pod) handleRecord(read *heldJob, now clock.Reading) {
 		pod.reconcileRuns(job, now)
 	}
 	job.lost = job.spec.Group != "" && pod.heldElsewhere(job, now.Store)
+	if job.slot != nil && (job.lost || job.slot.Group != job.spec.Group) {
+		pod.releaseSlot(job)
+		pod.requeue(job, now)
+	}
 	mayHaveNewRun := newer && len(job.runs) > 0 // a run that was just assigned must be accepted in time
 	if job.due < job.entry.Time() || mayHaveNewRun {
 		pod.requeue(job, now)

@@ -81,7 +81,9 @@ func (pod *Pod) checkServed(handler, key string, fire clock.Micros, now clock.Re
 // older pod. Other current pods do not count, because a downgrade is about to stop them too.
 func (pod *Pod) reportOrderedTasks(now clock.Reading) {
 	for _, id := range pod.lanes.OrderedLanes() {
-		older := func(p *fleet.Peer) bool { return !p.Status.Lanes && slices.Contains(p.Status.Queues, id.Queue) }
+		older := func(p *fleet.Peer) bool {
+			return p.Status.Generation() < fleet.Version4 && slices.Contains(p.Status.Queues, id.Queue)
+		}
 		if !slices.ContainsFunc(pod.fleet.view.All, older) {
 			continue
 		}

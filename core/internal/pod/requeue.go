@@ -18,7 +18,7 @@ import (
 // the job.
 func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 	if job.inFlight {
-		if job.change != nil && (len(job.events) > job.change.events || job.hasReservedSlot()) { // either can let the next step claim
+		if job.change != nil && (len(job.events) > job.change.events || job.slot.Reserved()) { // either can let the next step claim
 			pod.reserveDuringWrite(job, now.Store)
 		}
 		return
@@ -39,7 +39,7 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 		}
 	}
 	if job.lost {
-		pod.groups.withdraw(job)
+		pod.releaseSlot(job)
 	}
 	pod.schedule(job, now)
 }
@@ -47,9 +47,8 @@ func (pod *Pod) requeue(job *heldJob, now clock.Reading) {
 // schedule gives a job that has no write in flight its timer and its place in the order.
 func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
 	held, renewal := pod.willClaim(job, now.Store), pod.nextRenewal(job)
-	job.waitsWithSlot = job.hasReservedSlot()
 	switch {
-	case job.waitsWithSlot:
+	case job.slot.Reserved():
 		pod.plan.Wait(&job.entry, job.spec, plan.WorkerForSlot, job.due)
 	case held && job.waitingSince != 0 && job.due <= now.Store:
 		pod.plan.Wait(&job.entry, job.spec, plan.Worker, job.waitingSince)
@@ -71,7 +70,7 @@ func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
 			renewal = min(renewal, max(job.claimableAt(pod.plan.Lead()), now.Store))
 		}
 		pod.plan.SetTimer(&job.entry, renewal)
-	case job.waitsWithSlot || job.waitingSince != 0: // it has its place
+	case job.slot.Reserved() || job.waitingSince != 0: // it has its place
 	case held && !job.isChore() && !job.spec.NeedsWorker() && !job.spec.IsDelivery():
 		pod.plan.SetTimer(&job.entry, job.due)
 	case held:
@@ -122,8 +121,7 @@ func (pod *Pod) releaseOrAwaitWorker(job *heldJob, budget int, now clock.Reading
 	due := job.rec.Queue != keyspace.WaitingQueue && job.due <= now.Store && pod.willClaim(job, now.Store)
 	lacksWorker := due && budget <= 0 && !job.isChore() && job.spec.NeedsWorker() && pod.canRun(job.spec)
 	switch {
-	case job.hasReservedSlot() && budget <= 0:
-		job.waitsWithSlot = true
+	case job.slot.Reserved() && budget <= 0:
 		pod.plan.Wait(&job.entry, job.spec, plan.WorkerForSlot, job.due)
 		pod.setRenewalTimer(job, now)
 	case !lacksWorker:
@@ -238,7 +236,7 @@ func (pod *Pod) forget(job *heldJob) {
 	if job.turn != nil {
 		pod.settleTurn(pod.detachTurn(job), job, pod.lastWake)
 	}
-	pod.groups.withdraw(job)
+	pod.releaseSlot(job)
 	if pod.jobs.byKey[job.rec.Key] == job {
 		delete(pod.jobs.byKey, job.rec.Key)
 	}

@@ -6,16 +6,10 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
-	"github.com/belfry-io/belfry/core/internal/storeio"
-	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // An adopter is a core.Adopter.
@@ -107,30 +101,5 @@ func (pod *Pod) refreshStale(stale *staleJobs) {
 			pod.reread(job)
 		}
 		return true
-	})
-}
-
-// resyncGroups makes the pod rewrite its entry in every concurrency group, after the store may have
-// lost commits. A rollback can restore a slot or a slot request in a group that the pod has stopped
-// tracking. No other pod removes the entry of a live pod, so that entry would block the group
-// forever.
-func (pod *Pod) resyncGroups() {
-	pod.groups.markUncertain()
-	for _, rate := range pod.queueRates {
-		rate.uncertain = rate.uncertain || rate.session != "" // the pod has written that record
-	}
-	self := pod.groups.pod
-	pod.tasks.Go(func() {
-		list := untilAnswered(pod.store.List, pod.opts.SessionTTL/2, pod.fleet.sessions.Interval())
-		for page, err := range storeio.ListPages(pod.base, list, storetype.ListQuery{Prefix: keyspace.GroupPrefix, Limit: pageSize}) {
-			if err != nil {
-				return
-			}
-			for i := range page {
-				if group, err := semaphore.Decode(&page[i]); err == nil && group.Member(self).Pod != "" {
-					pod.inbox.call(func(clock.Reading) { pod.groups.rewrite(strings.TrimPrefix(page[i].Key, keyspace.GroupPrefix)) })
-				}
-			}
-		}
 	})
 }

@@ -77,14 +77,17 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 		pod.self.flows.Add(job.spec.QueueName(), due, now.Store)
 		pod.self.activity.noteTaskStart(job.spec, due, now.Store)
 	}
-	held.bindSlot()
+	if job.slot.Reserved() {
+		held.slot, job.slot = job.slot, nil
+		pod.slots.Started(held.slot, held)
+	}
 	if pod.host.Wants(EventClaimed) {
 		pod.host.Emit(pod.runEvent(EventClaimed, held, now.Store))
 	}
 	if run.Suspect() {
 		pod.reportSuspect(held, now)
 	}
-	if !pod.usePermit(held) {
+	if held.spec.WaitsInLane() && !pod.slots.UsePermit(held.class.queue, held) {
 		pod.stop(held, context.Canceled, now)
 		return
 	}
@@ -105,7 +108,10 @@ func (pod *Pod) dispatch(held *heldRun, now clock.Micros) {
 
 // freeWorker records that a run's handler has returned or will never start.
 func (pod *Pod) freeWorker(held *heldRun) {
-	pod.groups.wake(held.spec.Group)
+	// A returned run and an ordered task keep their slot until the result is stored, so that the next run cannot pass.
+	if held.began && !(held.turn != nil && held.spec.Ordered) {
+		pod.slots.Release(held.slot)
+	}
 	pod.runs.busy--
 	pod.runs.byClass[held.class]--
 	if !held.spec.NeedsWorker() {
@@ -120,7 +126,7 @@ func (pod *Pod) freeWorker(held *heldRun) {
 // dropRun stops tracking a run that the job's record does not list as this pod's.
 func (pod *Pod) dropRun(held *heldRun, now clock.Reading) {
 	delete(pod.runs.byClaim, held.run.Claim)
-	pod.groups.wake(held.spec.Group)
+	pod.slots.Release(held.slot)
 	pod.settleRun(held, now)
 }
 

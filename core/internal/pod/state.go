@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/plan"
+	"github.com/belfry-io/belfry/core/internal/slots"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -36,9 +37,9 @@ type Pod struct {
 	jobs       jobTable   // jobs that the pod holds
 	plan       *plan.Plan
 	runs       heldRuns // claimed runs
-	groups     heldGroups
+	slots      *slots.Table
+	groups     groupRecords
 	overrides  heldOverrides
-	queueRates []*queueRate
 	lanes      heldLanes
 	admission  heldAdmission
 	commits    commitState // batches in flight

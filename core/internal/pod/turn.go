@@ -42,7 +42,7 @@ func (pod *Pod) holdTask(t *dispatch.Task, now clock.Reading) *heldJob {
 	case loaded.spec == nil: // a read of the group's lane would find it again at once
 		pod.setAside(t, nil)
 	case held != nil && held.turn == t:
-		held.spec = loaded.spec // see refuseTurn
+		held.spec = loaded.spec // see freeKeptWorker
 		return held
 	case held != nil && len(held.runs) > 0: // a handler has outlived its claim, and must not block the lane
 		pod.setAside(t, withoutPayload(loaded.spec))
@@ -56,19 +56,6 @@ func (pod *Pod) holdTask(t *dispatch.Task, now clock.Reading) *heldJob {
 	return nil
 }
 
-// maxRefusedBytes bounds the payloads of the tasks that wait for group slots, within a small factor.
-const maxRefusedBytes = 1 << 20
-
-// refuseTurn frees the worker of a task that must wait for its group. The slot request stays in
-// the group's record, so that later runs cannot pass it.
-func (pod *Pod) refuseTurn(job *heldJob) {
-	if job.spec.Payload.Len()*pod.lanes.Count(dispatch.Refused) > maxRefusedBytes {
-		job.spec = withoutPayload(job.spec)
-		job.turn.Unload()
-	}
-	pod.lanes.Refuse(job.turn)
-}
-
 // withoutPayload returns a copy of a definition from which no run can be claimed.
 func withoutPayload(spec *jobdef.Spec) *jobdef.Spec {
 	short := *spec
@@ -80,7 +67,7 @@ func withoutPayload(spec *jobdef.Spec) *jobdef.Spec {
 // detachTurn separates a job from its turn, and returns the turn.
 func (pod *Pod) detachTurn(job *heldJob) *dispatch.Task {
 	t := job.turn
-	pod.groups.withdraw(job)
+	pod.releaseSlot(job)
 	job.turn = nil
 	return t
 }

@@ -101,9 +101,7 @@ func (pod *Pod) readChanged(hints []storetype.Change, now clock.Reading) {
 	for i := range hints {
 		c := &hints[i]
 		due := clock.FromTime(c.Due)
-		if len(pod.groups.byName) > 0 {
-			pod.groups.markStale(c.Key)
-		}
+		pod.slots.Changed(c.Key)
 		pod.noteLaneChange(c, now)
 		job := pod.jobs.byKey[c.Key]
 		if job != nil && c.Version == job.rec.Version && job.spec.WaitsInLane() {

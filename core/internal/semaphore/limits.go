@@ -31,16 +31,31 @@ type Limits struct {
 	OwnWindow, ThenWindow time.Duration
 }
 
-// LimitsOf returns the limits that are in effect for a job of the group. Ordered tasks keep their limit of 1.
-func (o Override) LimitsOf(job *jobdef.Job) Limits {
-	limits := Limits{Limit: job.ConcurrencyLimit(), Rate: job.GroupRate, Hold: o.Hold}
-	if o.Limit > 0 && !job.Ordered {
+// OwnLimits are the limits in a job's definition.
+type OwnLimits struct {
+	Limit   int
+	Rate    jobdef.Rate
+	Ordered bool
+}
+
+// OwnLimitsOf returns the limits of a job in a group.
+func OwnLimitsOf(job *jobdef.Job) OwnLimits {
+	return OwnLimits{Limit: job.ConcurrencyLimit(), Rate: job.GroupRate, Ordered: job.Ordered}
+}
+
+// Serial reports whether the limits let only one run start at a time.
+func (l OwnLimits) Serial() bool { return l.Limit == 1 || l.Rate.Starts == 1 }
+
+// Apply returns the limits that are in effect for a job of the group. Ordered tasks keep their limit of 1.
+func (o Override) Apply(own OwnLimits) Limits {
+	limits := Limits{Limit: own.Limit, Rate: own.Rate, Hold: o.Hold}
+	if o.Limit > 0 && !own.Ordered {
 		limits.Limit = o.Limit
 	}
 	if !o.Rate.IsZero() {
 		limits.Rate = o.Rate
 		limits.RateOverridden = true
-		limits.OwnWindow = job.GroupRate.Per
+		limits.OwnWindow = own.Rate.Per
 		limits.ThenWindow = o.ThenWindow
 	}
 	return limits

@@ -43,7 +43,7 @@ func (logs *StartLogs) LogOf(limits *Limits) StartLog {
 
 // Counted returns the number of logged starts that count towards the rate that is in effect.
 func (logs *StartLogs) Counted(o Override, now clock.Micros) int {
-	log := logs.LogOf(new(o.LimitsOf(&jobdef.Job{})))
+	log := logs.LogOf(new(o.Apply(OwnLimits{Limit: 1})))
 	n, _ := log.Within(jobdef.Rate{Per: log.Window.Duration()}, now)
 	return n
 }

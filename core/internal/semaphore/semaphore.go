@@ -95,8 +95,6 @@ type Request struct {
 	Since clock.Micros // when the run was due
 }
 
-// SameLimits reports whether a slot that satisfies one request satisfies the other too.
-func (r *Request) SameLimits(other *Request) bool { return r.Limits == other.Limits }
 
 // A usage counts the slots of a group.
 type usage struct {

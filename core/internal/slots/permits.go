@@ -1,0 +1,175 @@
+package slots
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
+)
+
+// Lanes is what the table needs from the task dispatcher to manage the permits of a queue.
+type Lanes interface {
+	Permits(queue string) *lane.Permits
+	TopPriority(queue string) (priority int, waiting bool)
+	WaitingLanes(queue string, priority int) float64
+	ShareEqually(queue string, resource lane.Resource)
+}
+
+// A queueRate keeps a small stock of permits for the lanes of one queue (R55).
+type queueRate struct {
+	record
+
+	queue     string
+	override  semaphore.Override
+	permits   *lane.Permits
+	session   string       // under which the store has granted the permits
+	starting  []Run        // the runs with a permit whose handlers may not have begun
+	startedBy clock.Micros // see semaphore.Member.StartedBy
+
+	stock     int           // the number of spare permits to aim for
+	priority  int           // of the lanes that have waited last
+	lanes     float64       // their number
+	keepUntil time.Duration // see keepWorkers
+	turns     int           // lane.Permits.Turns at the latest review
+	idleSince time.Duration // since when a spare permit has found no worker
+	restUntil time.Duration // see yieldsPermit
+	refused   bool          // the latest write has got fewer permits than it asked for
+	reviewAt  time.Duration // the earliest time for the next change of the stock
+}
+
+func (t *Table) rateOf(queue string) *queueRate {
+	if i := slices.Index(t.config.Queues, queue); i >= 0 {
+		return t.rates[i]
+	}
+	return nil
+}
+
+// SetRate puts the override of one of Config.Queues into effect. The permits of the previous rate are void.
+func (t *Table) SetRate(queue string, override semaphore.Override) {
+	r := t.rateOf(queue)
+	if override == r.override {
+		return
+	}
+	r.override = override
+	r.permits.Required = !override.Rate.IsZero()
+	r.giveBack(r.permits.Held)
+	r.stock = 0
+	r.turns = r.permits.Turns
+	r.refused = false
+	r.restUntil = 0
+	t.config.Lanes.ShareEqually(queue, lane.Workers)
+}
+
+func (r *queueRate) giveBack(permits int) {
+	r.permits.Held -= permits
+	r.unused += permits
+}
+
+// UsePermit reports whether the rate of a queue lets a claimed task start. Its turn has reserved a permit,
+// but that can become void before the store confirms the claim.
+func (t *Table) UsePermit(queue string, run Run) bool {
+	r := t.rateOf(queue)
+	if r == nil || !r.permits.Required {
+		return true
+	}
+	if r.permits.Held == 0 || r.session != t.session {
+		return false
+	}
+	r.permits.Held--
+	r.starting = append(r.starting, run)
+	return true
+}
+
+// syncRate returns the write that requests or returns permits, or reports starts. It returns nil if none is needed.
+func (t *Table) syncRate(r *queueRate) *Write {
+	if r.session != t.session { // other pods count the permits of a lost session as used
+		r.giveBack(r.permits.Held)
+	}
+	inUse := r.permits.Required || r.uncertain || r.state.Member(t.config.Member).Pod != ""
+	if !inUse || r.busy || !t.conditions.MayWrite || !t.reviewStock(r) {
+		return nil
+	}
+
+	w := t.newWrite(&r.record)
+	w.member.Pending = r.permits.Held + len(r.starting)
+	w.member.StartedBy = r.startedBy
+	if missing := r.stock - r.permits.Spare(); missing > 0 {
+		w.member.Demand = semaphore.Demand{Permits: missing, Priority: r.priority}
+	} else {
+		r.refused = false
+	}
+	if !r.needsWrite(&w.member, t.now.Mono) {
+		return nil
+	}
+
+	r.lanes = cmp.Or(t.config.Lanes.WaitingLanes(r.queue, r.priority), r.lanes, 1)
+	w.member.Demand.Lanes = r.lanes
+	if r.stock == 1 { // the first task waits for one round, even if the pod has only a fraction of its lane
+		w.member.Demand.Lanes = max(r.lanes, 1)
+	}
+	w.rate = r
+	w.permits = semaphore.PermitRequest{Override: r.override, Pause: time.Duration(max(len(r.state.Pods), 1)) * t.writeGap(r)}
+	return new(w)
+}
+
+// needsWrite reports whether the pod's entry is outdated, or the record must be polled.
+func (r *queueRate) needsWrite(member *semaphore.Member, now time.Duration) bool {
+	stored := r.state.Member(member.Pod)
+	switch {
+	case r.uncertain, member.Pending != stored.Pending:
+		return true
+	case member.Demand.Permits == 0:
+		return stored.Demand.Permits > 0 || member.Pending > 0 && now >= r.pollAt
+	}
+	outdated := stored.Demand.Permits > 0 && (stored.Demand.Priority != r.priority || stored.Session != member.Session)
+	return outdated || !r.refused || now >= r.pollAt
+}
+
+func (t *Table) handleRateWrite(w *Write) {
+	r, now := w.rate, t.now.Mono
+	if r.failed {
+		r.reviewAt = now + retryAfter
+		return
+	}
+	r.session = t.session
+	r.reviewAt = now + t.pauseAfter(w)
+	r.pollAt = now + semaphore.Poll
+	if w.permits.Override != r.override {
+		r.unused += w.grantedPermits
+		return
+	}
+
+	r.permits.Held += w.grantedPermits
+	if w.grantedPermits > 0 {
+		r.idleSince = now
+	}
+	r.refused = w.grantedPermits < w.member.Demand.Permits
+	if r.refused {
+		t.config.Lanes.ShareEqually(r.queue, lane.Starts)
+		longest := maxRateSleep
+		if r.state.HasOtherPods(t.config.Member) { // they may give permits back
+			longest = semaphore.Poll
+		}
+		r.pollAt = now + min((r.state.NextPermitAt(r.override, t.now.Store)-t.now.Store).Duration(), longest)
+	}
+}
+
+// writeGap returns the mean time between two writes of the record by any pods. Permits that become free
+// wait for the next write, so a short window needs frequent ones.
+func (t *Table) writeGap(r *queueRate) time.Duration {
+	const shortest, longest = 20 * time.Millisecond, 100 * time.Millisecond
+	return max(shortest, min(r.override.Rate.Per/25, longest), 3*t.conditions.RoundTrip/2)
+}
+
+// pauseAfter leaves a gap for each pod in the record. Its length is random, so that some gaps are long
+// enough for the compare-and-set of a distant pod.
+func (t *Table) pauseAfter(w *Write) time.Duration {
+	gaps := min(t.config.Rand.ExpFloat64(), 4)
+	if w.written {
+		gaps += float64(max(len(w.stored.Pods)-1, 0))
+	}
+	return max(startPoll, time.Duration(gaps*float64(t.writeGap(w.rate))))
+}
