@@ -1,0 +1,104 @@
+package faultstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/belfry-io/belfry/core"
+)
+
+// Wrap returns a store that applies the rules to the calls of inner.
+//
+// The result has exactly the optional interfaces of inner, such as [core.DueCounter], because the
+// engine detects them with type assertions. Go cannot assemble a method set at run time, so Wrap
+// chooses from one type for each backend and one without optional interfaces. It panics if inner
+// has another combination. To hide the optional interfaces, pass struct{ core.Store }{inner}.
+func Wrap(inner core.Store, rules ...Rule) core.Store {
+	s := &store{inner, slices.Clone(rules)}
+	shared, _ := inner.(everyBackend)
+	space, _ := inner.(core.SpaceReporter)
+	members, _ := inner.(core.MemberReporter)
+	upgrader, _ := inner.(core.Upgrader)
+	counter, _ := inner.(core.DueCounter)
+	sampler, _ := inner.(core.DueSampler)
+
+	memory := memoryStore{s, shared, dueCounter{s, counter}}
+	for _, candidate := range []core.Store{
+		s,
+		memory,
+		etcdStore{s, shared, space},
+		raftStore{memory, space, members},
+		redisStore{memory, space, upgrader, dueSampler{s, sampler}},
+	} {
+		if optional(candidate) == optional(inner) {
+			return candidate
+		}
+	}
+	panic(fmt.Sprintf("faultstore: no wrapper has the optional interfaces of %T; add one to Wrap", inner))
+}
+
+// optional reports which of the optional interfaces s has.
+func optional(s core.Store) [10]bool {
+	return [...]bool{
+		is[core.Adopter](s), is[core.Checker](s), is[core.DueCounter](s), is[core.DueSampler](s),
+		is[core.IncidentRewriter](s), is[core.MemberReporter](s), is[core.Rejoiner](s),
+		is[core.RollbackReporter](s), is[core.SpaceReporter](s), is[core.Upgrader](s),
+	}
+}
+
+func is[T any](s core.Store) bool {
+	_, ok := s.(T)
+	return ok
+}
+
+type everyBackend interface {
+	core.Checker
+	core.IncidentRewriter
+	core.Rejoiner
+	core.RollbackReporter
+}
+
+type memoryStore struct {
+	*store
+	everyBackend
+	dueCounter
+}
+
+type etcdStore struct {
+	*store
+	everyBackend
+	core.SpaceReporter
+}
+
+type raftStore struct {
+	memoryStore
+	core.SpaceReporter
+	core.MemberReporter
+}
+
+type redisStore struct {
+	memoryStore
+	core.SpaceReporter
+	core.Upgrader
+	dueSampler
+}
+
+type dueCounter struct {
+	outer   *store
+	counter core.DueCounter
+}
+
+func (d dueCounter) CountDue(ctx context.Context, q core.DueQuery) (int, error) {
+	c := &Call{Ctx: ctx, Method: Due, Due: q}
+	return do(d.outer, c, func() (int, error) { return d.counter.CountDue(c.Ctx, q) })
+}
+
+type dueSampler struct {
+	outer   *store
+	sampler core.DueSampler
+}
+
+func (d dueSampler) SampleDue(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	return read(d.outer, &Call{Ctx: ctx, Method: Due, Due: q}, q, d.sampler.SampleDue)
+}
