@@ -122,7 +122,7 @@ func TestJoinPairsSimultaneousBackfillsOnBusyPods(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
 		for i := range 3 {
-			store := &clustertest.HighLatencyStore{Store: c.Store.Connect(), RoundTrip: time.Duration(1+i) * 10 * time.Millisecond}
+			store := clustertest.HighLatency(c.Store.Connect(), time.Duration(1+i)*10*time.Millisecond)
 			c.StartWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 6}, work)
 		}
 		time.Sleep(2 * time.Second)

@@ -42,7 +42,7 @@ func checkParamsModel(t *testing.T, r *rand.Rand) {
 	defer c.StopAll()
 	start := func() *clustertest.Pod {
 		store := c.Store.Connect()
-		p := c.StartWith(&clustertest.NetworkStore{Store: store, OneWay: 10 * time.Millisecond}, core.Options{Concurrency: 2}, func(_ context.Context, run core.Run) error {
+		p := c.StartWith(clustertest.Network(store, 10*time.Millisecond), core.Options{Concurrency: 2}, func(_ context.Context, run core.Run) error {
 			<-time.After(time.Second)
 			if run.Attempt == 1 {
 				return errors.New("first attempt")

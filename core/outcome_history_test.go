@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // storedOutcomes returns the number and total size of a job's history entries. If id is empty, it measures
@@ -115,12 +116,11 @@ func TestOutcomesAreOrderedByEndTime(t *testing.T) {
 		defer func() { cancel(); pods.Wait() }()
 		end := time.Now().Add(10 * time.Second)
 		for name, delay := range map[string]time.Duration{"distant": 0, "near": 50 * time.Millisecond} {
-			s, err := core.New(&clustertest.HookedStore{Store: store, OnApply: func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-				if name == "distant" {
-					<-time.After(200 * time.Millisecond)
-				}
-				return send()
-			}}, &core.Options{Name: name, OnEvent: func(core.Event) {}})
+			slow := faultstore.Rule{Methods: faultstore.Apply, If: faultstore.HasOps}
+			if name == "distant" {
+				slow.Delay = 200 * time.Millisecond
+			}
+			s, err := core.New(faultstore.Wrap(store, slow), &core.Options{Name: name, OnEvent: func(core.Event) {}})
 			f.check(err)
 			s.Handle("work", func(context.Context, core.Run) error {
 				<-time.After(time.Until(end) + delay)
@@ -150,7 +150,7 @@ func TestSimultaneousFailuresKeepTheNewestOutput(t *testing.T) {
 	const runs, keep = 50, 5
 	bubble.Test(t, func(t *testing.T) {
 		f := &teamFleet{t: t}
-		store := &clustertest.DistantStore{Store: memory.New()} // results accumulate while a write is in flight
+		store := clustertest.Distant(memory.New()) // results accumulate while a write is in flight
 		s, err := core.New(store, &core.Options{OnEvent: func(core.Event) {}})
 		f.check(err)
 		end := time.Now().Add(20 * time.Second)

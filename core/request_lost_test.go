@@ -15,14 +15,15 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // The client resends its write for half of the task's retention, and then looks for the task.
 func TestEnqueueWithLostResponsesRunsOnce(t *testing.T) {
 	for _, outage := range []time.Duration{5 * time.Second, 10 * time.Minute} {
-		withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, store *clustertest.DistantStore, s *core.Scheduler) {
-			store.Lose.Store(true)
-			defer time.AfterFunc(outage, func() { store.Lose.Store(false) }).Stop()
+		withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, store *slowClientFaults, s *core.Scheduler) {
+			store.lose.Store(true)
+			defer time.AfterFunc(outage, func() { store.lose.Store(false) }).Stop()
 			e, err := clustertest.Work.Enqueue(t.Context(), s, 1, core.Task{Retention: time.Minute})
 			time.Sleep(11 * time.Minute)
 			if err != nil || e.Duplicate || len(c.Ran("")) != 1 {
@@ -137,16 +138,14 @@ func TestStalledCallDoesNotReplaceANewerTask(t *testing.T) {
 // meanwhile before the client learns of the loss.
 func loseFirstResponse(store core.Store, meanwhile func()) core.Store {
 	var once sync.Once
-	return &clustertest.HookedStore{Store: store, OnApply: func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-		applied, err := send()
-		if err == nil && len(ops) > 0 && isJobKey(ops[0].Old.Key) {
+	return faultstore.Wrap(store, faultstore.Rule{Methods: faultstore.Apply, If: faultstore.HasOps, After: func(call *faultstore.Call) {
+		if call.Err == nil && isJobKey(call.Keys[0]) {
 			once.Do(func() {
-				applied.Results = slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))
+				call.Results = slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(call.Ops))
 				meanwhile()
 			})
 		}
-		return applied, err
-	}}
+	}})
 }
 
 // A slowReadStore delays the first read of a key for which isSlow returns true.
@@ -211,13 +210,8 @@ func TestChangeIsResentBeyondTheRetention(t *testing.T) {
 		task, err := clustertest.Work.Enqueue(t.Context(), c.Client(), 1, core.Task{At: time.Now().Add(time.Hour), Retention: time.Minute})
 		c.Must(err)
 		outageEnd := time.Now().Add(10 * time.Minute)
-		dropWrites := func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-			if time.Now().Before(outageEnd) {
-				return core.Applied{Results: []core.Result{{Err: core.ErrUncertain}}}, nil
-			}
-			return send()
-		}
-		s, err := core.New(&clustertest.HookedStore{Store: c.Store.Connect(), OnApply: dropWrites}, nil)
+		inOutage := func(call *faultstore.Call) bool { return faultstore.HasOps(call) && time.Now().Before(outageEnd) }
+		s, err := core.New(faultstore.Wrap(c.Store.Connect(), faultstore.Rule{Methods: faultstore.Apply, If: inOutage, LoseRequest: true}), nil)
 		c.Must(err)
 
 		_, err = s.RescheduleTask(t.Context(), task.Job, time.Time{})
@@ -231,20 +225,21 @@ func TestChangeIsResentBeyondTheRetention(t *testing.T) {
 // that the task runs once.
 func TestQueuedResendIsWithdrawn(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
-		store := &clustertest.HookedStore{Store: c.Store.Connect()}
-		s, err := core.New(store, nil)
-		c.Must(err)
 		var lose sync.Once
-		store.OnApply = func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-			if strings.HasPrefix(ops[0].Old.Key, "job/work~slow") {
-				<-time.After(2 * time.Minute)
-			}
-			applied, err := send()
-			if ops[0].Old.Key == "job/work~a" {
-				lose.Do(func() { applied.Results[0] = core.Result{Err: core.ErrUncertain} })
-			}
-			return applied, err
-		}
+		s, err := core.New(faultstore.Wrap(c.Store.Connect(), faultstore.Rule{
+			Methods: faultstore.Apply, If: faultstore.HasOps,
+			Before: func(call *faultstore.Call) {
+				if strings.HasPrefix(call.Keys[0], "job/work~slow") {
+					time.Sleep(2 * time.Minute)
+				}
+			},
+			After: func(call *faultstore.Call) {
+				if call.Keys[0] == "job/work~a" {
+					lose.Do(func() { call.Results[0] = core.Result{Err: core.ErrUncertain} })
+				}
+			},
+		}), nil)
+		c.Must(err)
 
 		var wg sync.WaitGroup
 		for _, id := range []string{"a", "slow-1", "slow-2"} { // a client has two batches in flight
@@ -439,14 +434,11 @@ func TestStallBeforeALostWriteDoesNotReviveAJob(t *testing.T) {
 func TestSuspendedClientDoesNotResendATask(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		var suspended atomic.Int64
-		dropAndSuspend := func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-			if len(ops) > 0 && isJobKey(ops[0].Old.Key) && suspended.CompareAndSwap(0, int64(time.Hour)) {
-				return core.Applied{Results: []core.Result{{Err: core.ErrUncertain}}}, nil
-			}
-			return send()
-		}
+		dropAndSuspend := faultstore.Rule{Methods: faultstore.Apply, LoseRequest: true, If: func(call *faultstore.Call) bool {
+			return faultstore.HasOps(call) && isJobKey(call.Keys[0]) && suspended.CompareAndSwap(0, int64(time.Hour))
+		}}
 		wallClock := func() time.Time { return time.Now().Add(time.Duration(suspended.Load())) }
-		s, err := core.New(&clustertest.HookedStore{Store: c.Store.Connect(), OnApply: dropAndSuspend}, &core.Options{Now: wallClock})
+		s, err := core.New(faultstore.Wrap(c.Store.Connect(), dropAndSuspend), &core.Options{Now: wallClock})
 		c.Must(err)
 
 		_, err = clustertest.Work.Enqueue(t.Context(), s, 1, core.Task{})

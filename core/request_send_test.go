@@ -4,42 +4,56 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
+// slowClientFaults controls and observes the store of withSlowClient.
+type slowClientFaults struct {
+	calls  atomic.Int64
+	reject string // a key whose batch is rejected as a whole
+	lose   atomic.Bool
+}
+
 // withSlowClient runs a test with a pod, and with a client that has just used its slow store.
-func withSlowClient(t *testing.T, test func(*testing.T, *clustertest.Cluster, *clustertest.DistantStore, *core.Scheduler)) {
+func withSlowClient(t *testing.T, test func(*testing.T, *clustertest.Cluster, *slowClientFaults, *core.Scheduler)) {
 	t.Helper()
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
-		store := &clustertest.DistantStore{Store: c.Store.Connect()}
-		s, err := core.New(store, nil)
+		store := new(slowClientFaults)
+		rejected := func(call *faultstore.Call) bool { return slices.Contains(call.Keys, store.reject) }
+		s, err := core.New(clustertest.Distant(c.Store.Connect(),
+			faultstore.Rule{Methods: faultstore.Apply | faultstore.Get, Count: &store.calls},
+			faultstore.Rule{Methods: faultstore.Apply, If: rejected, Refuse: core.ErrInvalid},
+			clustertest.LoseReplies(&store.lose)), nil)
 		c.Must(err)
 		c.Must(s.Put(t.Context(), clustertest.Manual("template")))
-		store.Calls.Store(0)
+		store.calls.Store(0)
 		test(t, c, store, s)
 	})
 }
 
 func TestLoneEnqueueTakesOneRoundTrip(t *testing.T) {
-	withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, store *clustertest.DistantStore, s *core.Scheduler) {
+	withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, store *slowClientFaults, s *core.Scheduler) {
 		began := time.Now()
 		e, err := clustertest.Work.Enqueue(t.Context(), s, 1, core.Task{})
-		if c.Must(err); time.Since(began) != 10*time.Millisecond || store.Calls.Load() != 1 || !hasRecord(c, e.Job) {
-			t.Errorf("%d calls took %v", store.Calls.Load(), time.Since(began))
+		if c.Must(err); time.Since(began) != 10*time.Millisecond || store.calls.Load() != 1 || !hasRecord(c, e.Job) {
+			t.Errorf("%d calls took %v", store.calls.Load(), time.Since(began))
 		}
 	})
 }
 
 func TestConcurrentCallsShareBatches(t *testing.T) {
-	withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, store *clustertest.DistantStore, s *core.Scheduler) {
+	withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, store *slowClientFaults, s *core.Scheduler) {
 		const n = 1000
-		store.Reject = "job/job-7"
+		store.reject = "job/job-7"
 		var wg sync.WaitGroup
 		for i := range n {
 			wg.Go(func() {
@@ -61,8 +75,8 @@ func TestConcurrentCallsShareBatches(t *testing.T) {
 		}
 		wg.Wait()
 		time.Sleep(time.Second)
-		if len(c.Ran("")) != n-1 || store.Calls.Load() > 300 { // the rejected batch is resent one by one
-			t.Errorf("%d jobs ran after %d store calls", len(c.Ran("")), store.Calls.Load())
+		if len(c.Ran("")) != n-1 || store.calls.Load() > 300 { // the rejected batch is resent one by one
+			t.Errorf("%d jobs ran after %d store calls", len(c.Ran("")), store.calls.Load())
 		}
 		c.CheckOnce()
 	})
@@ -70,7 +84,7 @@ func TestConcurrentCallsShareBatches(t *testing.T) {
 
 // A caller that gives up learns whether its task may run, and does not affect the other callers.
 func TestCancelledCallersOfABatch(t *testing.T) {
-	withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.DistantStore, s *core.Scheduler) {
+	withSlowClient(t, func(t *testing.T, c *clustertest.Cluster, _ *slowClientFaults, s *core.Scheduler) {
 		errs := make([]error, 300)
 		var wg sync.WaitGroup
 		for i := range errs {

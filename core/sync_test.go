@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // declared returns one job for each word in ids.
@@ -174,6 +176,10 @@ func TestSyncRevert(t *testing.T) {
 	})
 }
 
+func startsJobScan(call *faultstore.Call) bool {
+	return call.List.Prefix == "job/" && call.List.After == ""
+}
+
 // TestSyncOvertaken deploys a newer version while an older version is being applied.
 func TestSyncOvertaken(t *testing.T) {
 	for _, dies := range []bool{false, true} {
@@ -181,15 +187,16 @@ func TestSyncOvertaken(t *testing.T) {
 			clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 				conn := c.Store.Connect()
 				var once sync.Once
-				slow := &clustertest.HookedStore{Store: conn, OnApply: func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-					if strings.HasPrefix(ops[0].Old.Key, "job/") {
-						once.Do(func() { deploy(c, "both new") })
+				slow := faultstore.Wrap(conn, faultstore.Rule{
+					Methods: faultstore.Apply,
+					If:      func(call *faultstore.Call) bool { return faultstore.HasOps(call) && isJobKey(call.Keys[0]) },
+					Before:  func(*faultstore.Call) { once.Do(func() { deploy(c, "both new") }) },
+					After: func(*faultstore.Call) {
 						if dies {
-							defer conn.Close()
+							conn.Close()
 						}
-					}
-					return send()
-				}}
+					},
+				})
 				result, err := newSyncer(c, slow).Sync(t.Context(), "app", declared("both old"), nil)
 				if (err != nil) != dies || result.Superseded == dies {
 					t.Errorf("Sync = %+v, %v", result, err)
@@ -202,7 +209,8 @@ func TestSyncOvertaken(t *testing.T) {
 	}
 	t.Run("before the scan", func(t *testing.T) {
 		clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
-			slow := &clustertest.HookedStore{Store: c.Store.Connect(), BeforeList: func() { deploy(c, "both new") }}
+			overtake := sync.OnceFunc(func() { deploy(c, "both new") })
+			slow := faultstore.Wrap(c.Store.Connect(), faultstore.Rule{Methods: faultstore.List, If: startsJobScan, Before: func(*faultstore.Call) { overtake() }})
 			if result := syncJobs(c, newSyncer(c, slow), "both old"); !result.Superseded {
 				t.Errorf("Sync = %+v", result)
 			}
@@ -237,12 +245,11 @@ func TestSyncInterrupted(t *testing.T) {
 		clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 			deploy(c, "both old")
 			conn, left := c.Store.Connect(), writes
-			dying := &clustertest.HookedStore{Store: conn, OnApply: func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
+			dying := faultstore.Wrap(conn, faultstore.Rule{Methods: faultstore.Apply, If: faultstore.HasOps, After: func(*faultstore.Call) {
 				if left--; left == 0 {
-					defer conn.Close()
+					conn.Close()
 				}
-				return send()
-			}}
+			}})
 			_, err := newSyncer(c, dying).Sync(t.Context(), "app", declared("both new"), nil)
 			finished = err == nil || t.Failed() || writes > 20
 			deploy(c, "both new")
@@ -254,15 +261,13 @@ func TestSyncInterrupted(t *testing.T) {
 func TestSyncLostReplies(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		lose := false
-		s := newSyncer(c, &clustertest.HookedStore{Store: c.Store.Connect(), OnApply: func(_ []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-			a, err := send()
-			if lose = !lose; lose {
-				for i := range a.Results {
-					a.Results[i] = core.Result{Err: core.ErrUncertain}
-				}
+		s := newSyncer(c, faultstore.Wrap(c.Store.Connect(), faultstore.Rule{Methods: faultstore.Apply, LoseReply: true, If: func(call *faultstore.Call) bool {
+			if !faultstore.HasOps(call) {
+				return false
 			}
-			return a, err
-		}})
+			lose = !lose
+			return lose
+		}}))
 		for _, ids := range []string{"a b c", "c d", "a b c"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			_, err := s.Sync(ctx, "app", declared(ids), nil)
@@ -347,14 +352,21 @@ func TestSyncOwnership(t *testing.T) {
 func TestSyncCost(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 		deploy(c, "a")
-		plain, restarted := &clustertest.HookedStore{Store: c.Store.Connect()}, &clustertest.HookedStore{Store: c.Store.Connect()}
+		var plainReads, restartedReads, restartedScans atomic.Int64
+		readsSet := func(call *faultstore.Call) bool {
+			return len(call.Keys) == 1 && strings.HasPrefix(call.Keys[0], "sync/")
+		}
+		plain := faultstore.Wrap(c.Store.Connect(), faultstore.Rule{Methods: faultstore.Get, If: readsSet, Count: &plainReads})
+		restarted := faultstore.Wrap(c.Store.Connect(),
+			faultstore.Rule{Methods: faultstore.Get, If: readsSet, Count: &restartedReads},
+			faultstore.Rule{Methods: faultstore.List, If: startsJobScan, Count: &restartedScans})
 		c.StartWith(plain, core.Options{}, nil)
 		syncJobs(c, c.StartWith(restarted, core.Options{}, nil).Scheduler, "a")
 		time.Sleep(5 * time.Minute)
-		if n := plain.RecordReads.Load(); n != 0 {
+		if n := plainReads.Load(); n != 0 {
 			t.Errorf("a pod without sets read %d records", n)
 		}
-		if scans, reads := restarted.Scans.Load(), restarted.RecordReads.Load(); scans != 0 || reads > 12 {
+		if scans, reads := restartedScans.Load(), restartedReads.Load(); scans != 0 || reads > 12 {
 			t.Errorf("an unchanged declaration caused %d scans and %d reads", scans, reads)
 		}
 	})

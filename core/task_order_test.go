@@ -291,7 +291,7 @@ func TestOrderSurvivesAStartTimeThatPassesDuringTheBatch(t *testing.T) {
 				group := fmt.Sprint("g", i%groups)
 				tasks = append(tasks, core.Task{Handler: "work", ID: fmt.Sprint(group, "-", i/groups), Group: group, Ordered: true, At: at})
 			}
-			_, err := clientOf(c, &clustertest.DistantStore{Store: c.Store.Connect()}).EnqueueAll(t.Context(), tasks)
+			_, err := clientOf(c, clustertest.Distant(c.Store.Connect())).EnqueueAll(t.Context(), tasks)
 			c.Must(err)
 			c.Start(core.Options{}, nil)
 			clock.Sleep(t.Context(), 5*time.Second)

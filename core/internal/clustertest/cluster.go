@@ -153,7 +153,7 @@ func WithCluster(t *testing.T, test func(*testing.T, *Cluster)) {
 	})
 }
 
-// WithDistantPods is like WithPods, but the pods reach the store through a NetworkStore and run
+// WithDistantPods is like WithPods, but the pods reach the store through a [Network] and run
 // the tasks of EnqueueBacklog.
 func WithDistantPods(t *testing.T, n, workers int, test func(*testing.T, *Cluster)) {
 	t.Helper()
@@ -163,7 +163,7 @@ func WithDistantPods(t *testing.T, n, workers int, test func(*testing.T, *Cluste
 		for i := range n {
 			store := c.Store.Connect()
 			opts := core.Options{Name: fmt.Sprint("pod-", i), Concurrency: workers, Queues: []string{core.DefaultQueue, "other"}}
-			c.StartWith(&NetworkStore{Store: store, OneWay: 2 * time.Millisecond}, opts, TakeLabelledTime).Store = store
+			c.StartWith(Network(store, 2*time.Millisecond), opts, TakeLabelledTime).Store = store
 		}
 		time.Sleep(2 * time.Second)
 		test(t, c)

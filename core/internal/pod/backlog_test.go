@@ -134,7 +134,7 @@ func TestHeavy_LargeBurstDoesNotDelayAnotherQueue(t *testing.T) {
 				c := clustertest.New(t)
 				fire := putHourly(c, n, "work")
 				time.Sleep(time.Until(fire) + after)
-				c.StartWith(&clustertest.DistantStore{Store: c.Store.Connect()}, core.Options{Queues: []string{core.DefaultQueue, "other"}}, nil)
+				c.StartWith(clustertest.Distant(c.Store.Connect()), core.Options{Queues: []string{core.DefaultQueue, "other"}}, nil)
 				c.Put(core.Job{ID: "probe", Queue: "other", Handler: "work", Schedule: core.Every(200 * time.Millisecond), NotBefore: time.Now().Add(time.Second)})
 				time.Sleep(8 * time.Second)
 				c.StopAll()

@@ -2,6 +2,7 @@ package pod_test
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -61,12 +62,13 @@ func TestDrainResolvesAnUncertainClaim(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
-		store := &clustertest.DistantStore{Store: c.Store.Connect()}
+		var lose atomic.Bool
+		store := clustertest.Distant(c.Store.Connect(), clustertest.LoseReplies(&lose))
 		p := c.StartWith(store, core.Options{Name: "draining"}, nil)
 		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Second).From(time.UnixMilli(500))})
 		time.Sleep(5*time.Second + 200*time.Millisecond)
-		store.Lose.Store(true)
-		defer time.AfterFunc(2*time.Second, func() { store.Lose.Store(false) }).Stop()
+		lose.Store(true)
+		defer time.AfterFunc(2*time.Second, func() { lose.Store(false) }).Stop()
 		p.Stop()
 		c.Must(p.WaitForExit())
 		c.Start(core.Options{Name: "next"}, nil)

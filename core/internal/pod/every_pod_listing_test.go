@@ -31,7 +31,7 @@ func addReadyPod(c *clustertest.Cluster, store core.Store) {
 		limit = 3500 * time.Millisecond // the pod waits in vain for pushed heartbeats (R16)
 	}
 	name := fmt.Sprint("pod-", len(c.Pods))
-	p := c.StartWith(noSessionHintsStore{&clustertest.NetworkStore{Store: store, OneWay: 2 * time.Millisecond}}, core.Options{Name: name}, nil)
+	p := c.StartWith(noSessionHintsStore{clustertest.Network(store, 2*time.Millisecond)}, core.Options{Name: name}, nil)
 	for start := time.Now(); !p.Ready(); <-time.After(time.Millisecond) {
 		if time.Since(start) > limit {
 			c.T.Fatalf("%s is not ready", name)

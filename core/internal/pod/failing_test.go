@@ -308,7 +308,7 @@ func TestPodThatFailsOnlyTasksStarvesNoTenant(t *testing.T) {
 func TestSerialGroupKeepsItsOrderBesideABrokenPod(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		for _, name := range []string{"a", "b", "c", "broken"} {
-			store := &clustertest.DistantStore{Store: c.Store.Connect()}
+			store := clustertest.Distant(c.Store.Connect())
 			c.StartWith(store, core.Options{Name: name}, func(_ context.Context, run core.Run) error {
 				if run.Pod == "broken" && run.Job != "job" {
 					return errBrokenPod

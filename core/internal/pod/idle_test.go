@@ -122,7 +122,7 @@ func TestIdlePeriod(t *testing.T) {
 func TestIdlePeriodWithStoreLatency(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
-		s := &dueCountingStore{Store: &clustertest.HighLatencyStore{Store: c.Store.Connect(), RoundTrip: 30 * time.Millisecond}}
+		s := &dueCountingStore{Store: clustertest.HighLatency(c.Store.Connect(), 30*time.Millisecond)}
 		c.StartWith(s, core.Options{}, nil)
 		c.Put(core.Job{ID: "nightly", Handler: "work", Schedule: core.Every(24 * time.Hour)})
 		clustertest.AdvanceTime(2 * time.Minute)

@@ -2,7 +2,6 @@ package pod_test
 
 import (
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // These tests check the limits on a worker that waits for a group slot (R40).
@@ -22,12 +22,7 @@ func TestUnansweredSlotRequestFreesItsWorker(t *testing.T) {
 		answered := make(chan struct{})
 		answer := sync.OnceFunc(func() { close(answered) })
 		defer answer()
-		store := &clustertest.HookedStore{Store: c.Store.Connect(), OnApply: func(ops []core.Op, send func() (core.Applied, error)) (core.Applied, error) {
-			if slices.ContainsFunc(ops, func(op core.Op) bool { return strings.HasPrefix(op.Old.Key, "group/") }) {
-				<-answered
-			}
-			return send()
-		}}
+		store := faultstore.Wrap(c.Store.Connect(), faultstore.Rule{Methods: faultstore.Apply, If: faultstore.KeyPrefix("group/"), Before: func(*faultstore.Call) { <-answered }})
 		c.StartWith(store, core.Options{Concurrency: 1}, nil)
 		time.Sleep(2 * time.Second)
 
@@ -50,7 +45,7 @@ func TestFullGroupKeepsNoWorker(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
 		var g clustertest.Gauge
-		store := &clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: 10 * time.Millisecond}
+		store := clustertest.Network(c.Store.Connect(), 10*time.Millisecond)
 		c.StartWith(store, core.Options{Concurrency: 2}, g.During(20*time.Second))
 		jobs := grouped(500, 1, core.Every(time.Hour).From(time.Now().Add(5*time.Second)))
 		c.Put(jobs...)

@@ -45,7 +45,7 @@ func TestHeavy_OverloadStarvesNoJob(t *testing.T) {
 }
 
 func startSlowPod(c *clustertest.Cluster, workers int, queues ...string) {
-	store := &clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: 2 * time.Millisecond}
+	store := clustertest.Network(c.Store.Connect(), 2*time.Millisecond)
 	opts := core.Options{Name: fmt.Sprint("pod-", len(c.Pods)), Concurrency: workers, Queues: queues}
 	length := 2500*time.Millisecond + time.Duration(len(c.Pods))*130*time.Millisecond
 	c.StartWith(store, opts, func(context.Context, core.Run) error {
@@ -160,7 +160,7 @@ func TestShortRunsStarveNoJob(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
-		store := &clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: 2 * time.Millisecond}
+		store := clustertest.Network(c.Store.Connect(), 2*time.Millisecond)
 		c.StartWith(store, core.Options{Concurrency: 2}, func(context.Context, core.Run) error { time.Sleep(50 * time.Millisecond); return nil })
 		putAlwaysDue(c, "load", 60, core.Job{})
 		checkEveryKindRuns(c)
@@ -173,7 +173,7 @@ func TestGroupedBackfillsStarveNoJob(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			c := clustertest.New(t)
 			defer c.StopAll()
-			store := &clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: 2 * time.Millisecond}
+			store := clustertest.Network(c.Store.Connect(), 2*time.Millisecond)
 			c.StartWith(store, core.Options{Concurrency: 1}, func(context.Context, core.Run) error { time.Sleep(length); return nil })
 			for _, id := range []string{"a", "b", "c"} {
 				c.BackfillDays(core.Job{ID: id, Handler: "work", Group: id}, 300)
@@ -191,7 +191,7 @@ func TestSlowStoreStarvesNoJob(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			c := clustertest.New(t)
 			defer c.StopAll()
-			store := &clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: 150 * time.Millisecond}
+			store := clustertest.Network(c.Store.Connect(), 150*time.Millisecond)
 			c.StartWith(store, core.Options{Concurrency: workers}, unevenWork())
 			for i := range 2 * workers {
 				c.BackfillDays(clustertest.Manual(fmt.Sprint("load", i)), 300)

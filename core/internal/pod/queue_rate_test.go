@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -178,15 +179,16 @@ func TestQueueRateSurvivesBusyAndDeadPods(t *testing.T) {
 
 func TestQueueRateHoldsWithLostResponses(t *testing.T) {
 	clustertest.WithDistantPods(t, 1, 8, func(t *testing.T, c *clustertest.Cluster) {
-		lossy := &clustertest.DistantStore{Store: c.Store.Connect()}
+		var lose atomic.Bool
+		lossy := clustertest.Distant(c.Store.Connect(), clustertest.LoseReplies(&lose))
 		c.StartWith(lossy, core.Options{Name: "lossy"}, nil)
 		rate := c.SetQueueRate(20, time.Second)
 		c.EnqueueBacklog(600, 0, core.Task{})
 		for _, outage := range []int{50, 300, 2000, 30, 9000, 700} {
 			time.Sleep(1300 * time.Millisecond)
-			lossy.Lose.Store(true)
+			lose.Store(true)
 			time.Sleep(time.Duration(outage) * time.Millisecond)
-			lossy.Lose.Store(false)
+			lose.Store(false)
 		}
 		time.Sleep(40 * time.Second)
 		if n := len(c.Ran("")); n != 600 {
@@ -216,7 +218,7 @@ func TestFullGroupsDoNotUseUpQueueRate(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.StopAll()
 		c.SetQueueRate(1, time.Second)
-		c.StartWith(&clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: 10 * time.Millisecond}, core.Options{Concurrency: 32}, nil)
+		c.StartWith(clustertest.Network(c.Store.Connect(), 10*time.Millisecond), core.Options{Concurrency: 32}, nil)
 		time.Sleep(time.Second)
 		c.EnqueueBacklog(1, 0, core.Task{Group: "new"})
 		if starts := c.StartsDuring(5 * time.Second); starts["new"] != 1 {
@@ -228,7 +230,7 @@ func TestFullGroupsDoNotUseUpQueueRate(t *testing.T) {
 // The nearby pods could win every compare-and-set, and every pod has tasks without a group.
 func TestDistantPodAndPlainTasksGetOneShare(t *testing.T) {
 	clustertest.WithDistantPods(t, 3, 16, func(t *testing.T, c *clustertest.Cluster) {
-		c.StartWith(&clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: 25 * time.Millisecond}, core.Options{Name: "distant"}, nil)
+		c.StartWith(clustertest.Network(c.Store.Connect(), 25*time.Millisecond), core.Options{Name: "distant"}, nil)
 		time.Sleep(2 * time.Second)
 		c.SetQueueRate(60, time.Second)
 		c.EnqueueBacklog(300, 0, core.Task{})

@@ -241,7 +241,7 @@ func TestHeavy_PodsContinueAfterStoreRestore(t *testing.T) {
 				store := &restoreState{}
 				store.records.Store(c.Store)
 				for i := range 3 {
-					c.StartWith(&clustertest.HighLatencyStore{Store: &restorableStore{c.Store.Connect(), store}, RoundTrip: way}, core.Options{Name: fmt.Sprint("pod-", i)}, nil)
+					c.StartWith(clustertest.HighLatency(&restorableStore{c.Store.Connect(), store}, way), core.Options{Name: fmt.Sprint("pod-", i)}, nil)
 				}
 				c.Put(clustertest.Jobs(n, true)...)
 				c.Put(core.Job{ID: "defined-again", Schedule: core.Every(time.Second), Handler: "work", Payload: core.JSON(1)})

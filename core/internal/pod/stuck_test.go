@@ -117,7 +117,7 @@ func startBesideHungPod(c *clustertest.Cluster, pods, workers int) {
 	})
 	clustertest.AdvanceTime(90 * time.Second)
 	for i := range pods {
-		store := &clustertest.HighLatencyStore{Store: c.Store.Connect(), RoundTrip: time.Duration(1+i) * 10 * time.Millisecond}
+		store := clustertest.HighLatency(c.Store.Connect(), time.Duration(1+i)*10*time.Millisecond)
 		c.StartWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: workers}, func(context.Context, core.Run) error {
 			clustertest.AdvanceTime(200 * time.Millisecond)
 			return nil

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // Entries that became due during a store outage are found soon after it ends. This must hold even
@@ -21,7 +23,7 @@ func TestOverdueIsFoundAfterAnOutage(t *testing.T) {
 		to := from.Add(30 * time.Second)
 		var stops []context.CancelFunc
 		for range 4 {
-			stops = append(stops, startOn(c, &clustertest.HighLatencyStore{Store: c.Store.Connect(), RoundTrip: 2 * time.Millisecond, From: from, To: to}))
+			stops = append(stops, startOn(c, hangingStore(c, from, to)))
 			clustertest.AdvanceTime(170 * time.Millisecond)
 		}
 		all := make([]core.Job, n)
@@ -124,4 +126,23 @@ func TestFullPodLeavesRunsToOthers(t *testing.T) {
 			t.Errorf("%d short runs, up to %v late behind long ones", short, worst)
 		}
 	})
+}
+
+// hangingStore returns a connection with a round trip of 2 ms and an outage between from and to.
+// During the outage, writes block and reads fail after three seconds.
+func hangingStore(c *clustertest.Cluster, from, to time.Time) core.Store {
+	return faultstore.Wrap(c.Store.Connect(), faultstore.Rule{Methods: faultstore.Apply | faultstore.Get | faultstore.Due, Before: func(call *faultstore.Call) {
+		wait := time.Until(to)
+		if time.Now().Before(from) || wait <= 0 {
+			clustertest.AdvanceTime(2 * time.Millisecond)
+			return
+		}
+		if call.Method != faultstore.Apply {
+			wait = min(wait, 3*time.Second)
+		}
+		clock.Sleep(call.Ctx, wait)
+		if call.Err = context.Cause(call.Ctx); call.Err == nil && time.Now().Before(to) {
+			call.Err = errUnreachable
+		}
+	}})
 }

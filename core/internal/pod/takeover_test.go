@@ -25,7 +25,7 @@ func TestTakeOverWithStoreLatency(t *testing.T) {
 		victim := c.Start(core.Options{Name: "victim"}, nil)
 		for i := range 3 {
 			time.Sleep(70 * time.Millisecond)
-			store := &clustertest.HighLatencyStore{Store: c.Store.Connect(), RoundTrip: 5 * time.Millisecond}
+			store := clustertest.HighLatency(c.Store.Connect(), 5*time.Millisecond)
 			c.StartWith(store, core.Options{Name: fmt.Sprint("pod-", i)}, nil)
 		}
 		time.Sleep(time.Until(first) - 100*time.Millisecond)

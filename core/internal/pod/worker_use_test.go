@@ -17,7 +17,7 @@ import (
 
 func startDistantPods(c *clustertest.Cluster, pods, workers int, roundTrip time.Duration, work core.Handler) {
 	for range pods {
-		c.StartWith(&clustertest.NetworkStore{Store: c.Store.Connect(), OneWay: roundTrip / 2}, core.Options{Concurrency: workers}, work)
+		c.StartWith(clustertest.Network(c.Store.Connect(), roundTrip/2), core.Options{Concurrency: workers}, work)
 	}
 }
 
