@@ -51,14 +51,6 @@ func TestBacklogIsFoundAtOnce(t *testing.T) {
 	})
 }
 
-// An unwatchedStore loses all change notifications, which the Store contract allows.
-type unwatchedStore struct{ core.Store }
-
-func (unwatchedStore) Watch(ctx context.Context, _ func(core.Change)) error {
-	<-ctx.Done()
-	return nil
-}
-
 // A pod that missed a peer's arrival computes a different assignment, which can leave a stripe
 // without a pod. That depends on the random session IDs, so the test tries several clusters.
 func TestBacklogIsFoundAfterMissedJoin(t *testing.T) {
@@ -70,7 +62,7 @@ func TestBacklogIsFoundAfterMissedJoin(t *testing.T) {
 			c.Start(core.Options{Name: "first"}, nil)
 			for i := range 3 {
 				synctest.Wait()
-				c.StartWith(unwatchedStore{c.Store.Connect()}, core.Options{Name: fmt.Sprint("pod-", i)}, nil)
+				c.StartWith(connect(c, noWatch), core.Options{Name: fmt.Sprint("pod-", i)}, nil)
 			}
 			time.Sleep(3 * time.Second)
 			c.StopAll()
@@ -107,15 +99,15 @@ func TestBacklogThatStaysIsReadSlowly(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				c := clustertest.New(t)
 				fire := putHourly(c, 2000, handler)
-				store := &dueCountingStore{Store: c.Store.Connect()}
+				store, reads := countReads(c.Store.Connect())
 				c.StartWith(store, core.Options{Name: "pod", Concurrency: 1}, func(context.Context, core.Run) error {
 					time.Sleep(time.Second)
 					return nil
 				})
 				time.Sleep(time.Until(fire) + 5*time.Second)
-				store.pages.Store(0)
+				reads.pages.Store(0)
 				time.Sleep(10 * time.Second)
-				if n := store.pages.Load(); n == 0 || n > 40 {
+				if n := reads.pages.Load(); n == 0 || n > 40 {
 					t.Errorf("%d pages in ten seconds, want one a sweep", n)
 				}
 				c.StopAll()

@@ -1,7 +1,6 @@
 package pod_test
 
 import (
-	"context"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -9,20 +8,8 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
-
-// A listHook is a store that calls after whenever a listing of jobs has been read.
-type listHook struct {
-	core.Store
-
-	after func(core.ListQuery)
-}
-
-func (s listHook) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
-	recs, err := s.Store.List(ctx, q)
-	s.after(q)
-	return recs, err
-}
 
 // The jobs of these tests are few enough for the pod to receive every notification, and many enough
 // to make it count faster. A pass at the normal speed would take longer than censusWait.
@@ -36,14 +23,14 @@ func TestHeavy_CensusRecountsJobsStoredAtTheEndOfAPass(t *testing.T) {
 		const jobs = censusAdded + 2*core.MaxSurvey
 		c.PutUsers(censusAdded, jobs)
 		var once sync.Once
-		c.StartWith(listHook{c.Store.Connect(), func(q core.ListQuery) {
-			if q.After > "job/"+clustertest.UserID(jobs-core.MaxBatch-2) {
+		c.StartWith(connect(c, faultstore.Rule{Methods: faultstore.List, After: func(call *faultstore.Call) {
+			if call.List.After > "job/"+clustertest.UserID(jobs-core.MaxBatch-2) {
 				once.Do(func() {
 					c.PutUsers(0, censusAdded) // the pass is already beyond these keys
 					time.Sleep(time.Millisecond)
 				})
 			}
-		}}, core.Options{}, nil)
+		}}), core.Options{}, nil)
 		time.Sleep(2 * time.Second)
 		c.Survey()
 		time.Sleep(censusWait)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 func TestSlowDownstreamJobLosesNoRuns(t *testing.T) {
@@ -37,31 +39,25 @@ func TestWaitingDownstreamRunsSurviveRecreation(t *testing.T) {
 	})
 }
 
-// A dyingStore closes itself after a number of writes to one record.
-type dyingStore struct {
-	core.Store
-	key  string
-	left atomic.Int64
-}
-
-func (s *dyingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if len(ops) > 0 && ops[0].Old.Key != s.key {
-		<-time.After(20 * time.Millisecond) // acknowledgements lag behind deliveries
-	}
-	a, err := s.Store.Apply(ctx, ops)
-	if err == nil && len(ops) == 1 && ops[0].Old.Key == s.key && a.Results[0].Err == nil && s.left.Add(-1) == 0 {
-		_ = s.Close()
-	}
-	return a, err
+// dyingStore returns a connection that closes itself after a number of writes to one record.
+func dyingStore(c *clustertest.Cluster, key string, writes int64) core.Store {
+	conn := c.Store.Connect()
+	var done atomic.Int64
+	isOther := func(call *faultstore.Call) bool { return faultstore.HasOps(call) && call.Keys[0] != key }
+	return faultstore.Wrap(conn,
+		faultstore.Rule{Methods: faultstore.Apply, If: isOther, Delay: 20 * time.Millisecond}, // acknowledgements lag behind deliveries
+		faultstore.Rule{Methods: faultstore.Apply, After: func(call *faultstore.Call) {
+			if call.Err == nil && slices.Equal(call.Keys, []string{key}) && call.Results[0].Err == nil && done.Add(1) == writes {
+				_ = conn.Close()
+			}
+		}})
 }
 
 func TestHeavy_ManyUpstreamJobsTriggerOneRunEach(t *testing.T) {
 	for _, n := range []int{60, 600} {
 		clustertest.WithPods(t, 0, nil, func(_ *testing.T, c *clustertest.Cluster) {
 			c.Start(core.Options{Name: "sink", Queues: []string{"sink"}}, nil)
-			store := &dyingStore{Store: c.Store.Connect(), key: "job/sink"}
-			store.left.Store(50)
-			c.StartWith(store, core.Options{Name: "dies", Concurrency: 1000}, nil)
+			c.StartWith(dyingStore(c, "job/sink", 50), core.Options{Name: "dies", Concurrency: 1000}, nil)
 			jobs := []core.Job{{ID: "sink", Handler: "work", Schedule: core.Manual(), Queue: "sink", Overlap: core.OverlapAllow}}
 			for i := range n {
 				jobs = append(jobs, core.Job{ID: fmt.Sprint("up-", i), Handler: "work", Schedule: core.At(time.Now().Add(3 * time.Second)), OnEnd: []string{"sink"}})

@@ -2,50 +2,24 @@ package pod_test
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
-// A slowStore delays and counts batches.
-type slowStore struct {
-	core.Store
-
-	each time.Duration // extra delay per operation, applied to one batch at a time
-	disk chan struct{}
-
-	mu      sync.Mutex
-	takes   time.Duration
-	batches int
-}
-
-func (s *slowStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	s.mu.Lock()
-	takes := s.takes
-	s.batches++
-	s.mu.Unlock()
-	clustertest.AdvanceTime(takes / 2)
-	if s.each > 0 {
-		s.disk <- struct{}{}
-		clustertest.AdvanceTime(time.Duration(len(ops)) * s.each)
-		<-s.disk
-	}
-	a, err := s.Store.Apply(ctx, ops)
-	clustertest.AdvanceTime(takes / 2)
-	return a, err
-}
-
-// set changes the delay per batch and returns the number of batches since the previous call.
-func (s *slowStore) set(takes time.Duration) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := s.batches
-	s.takes, s.batches = takes, 0
-	return n
+// slowDisk adds a delay for each operation, and applies it to one batch at a time.
+func slowDisk(each time.Duration) faultstore.Rule {
+	disk := make(chan struct{}, 1)
+	return faultstore.Rule{Methods: faultstore.Apply, Before: func(call *faultstore.Call) {
+		disk <- struct{}{}
+		clustertest.AdvanceTime(time.Duration(len(call.Ops)) * each)
+		<-disk
+	}}
 }
 
 // One slow commit makes pods claim earlier, but must not shrink their batches. Otherwise a store
@@ -62,18 +36,20 @@ func TestSlowCommitsKeepClaimsBatched(t *testing.T) {
 func slowOnce(t *testing.T, stall time.Duration) {
 	const usual, seconds = 5 * time.Millisecond, 4
 	c := clustertest.New(t)
-	store := &slowStore{Store: c.Store.Connect(), takes: usual}
-	stop := startOn(c, store)
+	var batches atomic.Int64
+	extra := slowWrites(stall - usual)
+	extra.While = new(atomic.Bool)
+	stop := startOn(c, connect(c, faultstore.Rule{Methods: faultstore.Apply, Count: &batches}, extra, slowWrites(usual)))
 	c.Put(clustertest.Jobs(200, true)...)
 	clustertest.AdvanceTime(3 * time.Second)
-	store.set(stall)
+	extra.While.Store(true)
 	clustertest.AdvanceTime(stall)
-	store.set(usual)
+	extra.While.Store(false)
 	clustertest.AdvanceTime(2 * time.Second)
-	store.set(usual)
+	batches.Store(0)
 	healed := time.Now()
 	clustertest.AdvanceTime(seconds * time.Second)
-	if n := store.set(usual); n > seconds*22 {
+	if n := batches.Load(); n > seconds*22 {
 		t.Errorf("%d batches in %d s for 200 triggers a second; 20 a second would do", n, seconds)
 	}
 	stop()
@@ -109,7 +85,7 @@ func checkInTime(c *clustertest.Cluster, from time.Time, span time.Duration, n i
 func TestHeavy_BurstOfSeveralBatchesIsClaimedInTime(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
-		store := &slowStore{Store: c.Store.Connect(), takes: 5 * time.Millisecond, each: 40 * time.Microsecond, disk: make(chan struct{}, 1)}
+		store := connect(c, slowWrites(5*time.Millisecond), slowDisk(40*time.Microsecond))
 		stop := startOn(c, store)
 		c.Put(clustertest.Jobs(2500, false)...)
 		clustertest.AdvanceTime(6*time.Second + 500*time.Millisecond) // let the pod measure its throughput first
@@ -128,7 +104,7 @@ func TestHeavy_BurstClaimsAreNotDelayed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const n, each = 3000, 20 * time.Microsecond
 		c := clustertest.New(t)
-		c.StartWith(&slowStore{Store: c.Store.Connect(), each: each, disk: make(chan struct{}, 1)}, core.Options{Name: "pod", Concurrency: n}, nil)
+		c.StartWith(connect(c, slowDisk(each)), core.Options{Name: "pod", Concurrency: n}, nil)
 		c.Put(clustertest.Jobs(n, false)...)
 		time.Sleep(4500 * time.Millisecond)
 		runs := c.Ran("")

@@ -2,74 +2,14 @@ package pod_test
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
-
-// A disconnectableStore is unreachable while cut is set.
-type disconnectableStore struct {
-	*memory.Store
-
-	cut *atomic.Bool
-}
-
-var errUnreachable = errors.New("no route to host")
-
-func (d *disconnectableStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if d.cut.Load() {
-		return core.Applied{}, errUnreachable
-	}
-	return d.Store.Apply(ctx, ops)
-}
-
-func (d *disconnectableStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if d.cut.Load() {
-		return nil, errUnreachable
-	}
-	return d.Store.Get(ctx, q)
-}
-
-func (d *disconnectableStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	if d.cut.Load() {
-		return nil, errUnreachable
-	}
-	return d.Store.Due(ctx, q)
-}
-
-func (d *disconnectableStore) OpenSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if d.cut.Load() {
-		return core.Session{}, errUnreachable
-	}
-	return d.Store.OpenSession(ctx, s)
-}
-
-func (d *disconnectableStore) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if d.cut.Load() {
-		return core.Session{}, errUnreachable
-	}
-	return d.Store.RenewSession(ctx, s)
-}
-
-func (d *disconnectableStore) EndSession(ctx context.Context, id string, heartbeat uint64) error {
-	if d.cut.Load() {
-		return errUnreachable
-	}
-	return d.Store.EndSession(ctx, id, heartbeat)
-}
-
-func (d *disconnectableStore) Sessions(ctx context.Context) ([]core.Session, error) {
-	if d.cut.Load() {
-		return nil, errUnreachable
-	}
-	return d.Store.Sessions(ctx)
-}
 
 // No pod is declared dead because of a store outage, however long it lasts. A run therefore
 // continues and its outcome is recorded, unless the job's disconnect policy cancels it.
@@ -99,7 +39,7 @@ func TestLongRunDuringStoreOutage(t *testing.T) {
 				var stopped atomic.Int64
 				var pods []*clustertest.Pod
 				for _, name := range []string{"a", "b", "c"} {
-					pods = append(pods, c.StartWith(&disconnectableStore{c.Store.Connect(), &cut}, core.Options{Name: name}, func(ctx context.Context, _ core.Run) error {
+					pods = append(pods, c.StartWith(connect(c, disconnect(&cut)), core.Options{Name: name}, func(ctx context.Context, _ core.Run) error {
 						select {
 						case <-ctx.Done():
 							stopped.Store(int64(time.Since(went)))
@@ -164,7 +104,7 @@ func TestLongRunOnPartitionedPod(t *testing.T) {
 				var stopped time.Duration
 				var pods []*clustertest.Pod
 				for name := range cut {
-					pods = append(pods, c.StartWith(&disconnectableStore{c.Store.Connect(), cut[name]}, core.Options{Name: name}, func(ctx context.Context, run core.Run) error {
+					pods = append(pods, c.StartWith(connect(c, disconnect(cut[name])), core.Options{Name: name}, func(ctx context.Context, run core.Run) error {
 						if run.Attempt > 1 {
 							return nil
 						}

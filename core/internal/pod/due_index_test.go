@@ -4,45 +4,15 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
-
-// An indexCountingStore counts the writes that change a record's due-index entry.
-type indexCountingStore struct {
-	core.Store
-
-	mu   sync.Mutex
-	ops  int
-	late int // number of writes that left the index unchanged
-}
-
-func (s *indexCountingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	s.mu.Lock()
-	for i := range ops {
-		if op := &ops[i]; op.Old.Version != 0 && !op.Old.Due.IsZero() {
-			s.ops++
-			if op.Old.Due.Equal(op.New.Due) {
-				s.late++
-			}
-		}
-	}
-	s.mu.Unlock()
-	return s.Store.Apply(ctx, ops)
-}
-
-// takeCounts returns the counts since the last call.
-func (s *indexCountingStore) takeCounts() (ops, still int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	ops, still = s.ops, s.late
-	s.ops, s.late = 0, 0
-	return ops, still
-}
 
 // For a job with short runs, the claim sets the index entry to the next fire time and the
 // completion leaves it unchanged. A job with long runs updates the index exactly twice per run.
@@ -61,7 +31,17 @@ func TestShortRunsMoveTheIndexOnce(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				k := clustertest.New(t)
-				store := &indexCountingStore{Store: k.Store.Connect()}
+				var writes, unchanged atomic.Int64 // of records in the due index
+				store := connect(k, faultstore.Rule{Methods: faultstore.Apply, Before: func(call *faultstore.Call) {
+					for _, op := range call.Ops {
+						if op.Old.Version != 0 && !op.Old.Due.IsZero() {
+							writes.Add(1)
+							if op.Old.Due.Equal(op.New.Due) {
+								unchanged.Add(1)
+							}
+						}
+					}
+				}})
 				s, err := core.New(store, &core.Options{Logger: slog.New(slog.DiscardHandler)})
 				if err != nil {
 					t.Fatal(err)
@@ -71,9 +51,10 @@ func TestShortRunsMoveTheIndexOnce(t *testing.T) {
 				k.Running.Go(func() { _ = s.Run(ctx) })
 				k.Put(core.Job{ID: "j", Handler: "work", Schedule: core.Every(c.every)})
 				clustertest.AdvanceTime(time.Until(time.Now().Truncate(20 * time.Second).Add(60*time.Second + 800*time.Millisecond)))
-				store.takeCounts()
+				writes.Store(0)
+				unchanged.Store(0)
 				clustertest.AdvanceTime(20 * time.Second)
-				ops, still := store.takeCounts()
+				ops, still := int(writes.Load()), int(unchanged.Load())
 				if ops != c.ops || still != c.still {
 					t.Errorf("%d changes of which %d left the index alone; want %d and %d", ops, still, c.ops, c.still)
 				}

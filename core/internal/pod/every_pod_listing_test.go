@@ -1,28 +1,21 @@
 package pod_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
-// A noSessionHintsStore loses the notifications about sessions, so a pod learns of a new peer only
-// when it polls.
-type noSessionHintsStore struct{ core.Store }
-
-func (s noSessionHintsStore) Watch(ctx context.Context, fn func(core.Change)) error {
-	return s.Store.Watch(ctx, func(change core.Change) {
-		if change.Key != "" {
-			fn(change)
-		}
-	})
-}
+// noSessionHints loses the notifications about sessions, so a pod learns of a new peer only when it
+// polls.
+var noSessionHints = faultstore.Rule{Methods: faultstore.Notify, If: func(call *faultstore.Call) bool { return call.Change.Key == "" }, LoseRequest: true}
 
 // addReadyPod starts another pod, and returns as soon as the pod is ready.
 func addReadyPod(c *clustertest.Cluster, store core.Store) {
@@ -31,7 +24,7 @@ func addReadyPod(c *clustertest.Cluster, store core.Store) {
 		limit = 3500 * time.Millisecond // the pod waits in vain for pushed heartbeats (R16)
 	}
 	name := fmt.Sprint("pod-", len(c.Pods))
-	p := c.StartWith(noSessionHintsStore{clustertest.Network(store, 2*time.Millisecond)}, core.Options{Name: name}, nil)
+	p := c.StartWith(faultstore.Wrap(clustertest.Network(store, 2*time.Millisecond), noSessionHints), core.Options{Name: name}, nil)
 	for start := time.Now(); !p.Ready(); <-time.After(time.Millisecond) {
 		if time.Since(start) > limit {
 			c.T.Fatalf("%s is not ready", name)
@@ -101,7 +94,8 @@ func TestRequestedRunWaitsForTheSessions(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
-		store := &noSessionsStore{Store: c.Store.Connect()}
+		var blind atomic.Bool
+		store := connect(c, refuse(faultstore.Sessions, &blind))
 		c.StartWith(store, core.Options{Name: "pod-0"}, clustertest.SlowJob("each", 30*time.Second))
 		job := onEveryPod("each", core.Manual())
 		job.Overlap = core.OverlapAllow
@@ -109,7 +103,7 @@ func TestRequestedRunWaitsForTheSessions(t *testing.T) {
 		c.RunNow("each")
 		time.Sleep(3 * time.Second)
 
-		store.now.Store(true)
+		blind.Store(true)
 		c.RunNow("each")
 		time.Sleep(30 * time.Second)
 		c.WantOnEachPod("each", 1)
@@ -121,7 +115,7 @@ func TestRequestedRunWaitsForTheSessions(t *testing.T) {
 			t.Error("the pod has not reported why the run waits")
 		}
 
-		store.now.Store(false)
+		blind.Store(false)
 		time.Sleep(2 * time.Second)
 		c.WantOnEachPod("each", 2)
 	})
@@ -168,10 +162,11 @@ func TestRequestedRunGivesUpItsWorkerIfTheListingFails(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
-		store := &noSessionsStore{Store: c.Store.Connect()}
+		var blind atomic.Bool
+		store := connect(c, refuse(faultstore.Sessions, &blind))
 		c.StartWith(store, core.Options{Concurrency: 1}, nil)
 		time.Sleep(time.Second)
-		store.now.Store(true)
+		blind.Store(true)
 		c.Put(onEveryPod("each", core.Manual()))
 		c.RunNow("each")
 		time.Sleep(time.Second / 2)

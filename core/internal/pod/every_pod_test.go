@@ -12,15 +12,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
-
-// A noWatchStore delivers no change notifications.
-type noWatchStore struct{ core.Store }
-
-func (noWatchStore) Watch(ctx context.Context, _ func(core.Change)) error {
-	<-ctx.Done()
-	return nil
-}
 
 // Each pod with matching labels runs each fire time once, with or without change notifications.
 func TestEveryPodRuns(t *testing.T) {
@@ -36,7 +29,7 @@ func TestEveryPodRuns(t *testing.T) {
 					}
 					store := core.Store(c.Store.Connect())
 					if !heard {
-						store = noWatchStore{store}
+						store = faultstore.Wrap(store, noWatch)
 					}
 					c.StartWith(store, core.Options{Name: name, Labels: disk}, nil)
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // checkRate fails the test if more handlers started in any window than the rate allows.
@@ -78,18 +79,6 @@ func TestGroupRateCoversRecurringJobsAndRetries(t *testing.T) {
 	})
 }
 
-// A writeMeter counts write operations.
-type writeMeter struct {
-	core.Store
-
-	ops *atomic.Int64
-}
-
-func (s writeMeter) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	s.ops.Add(int64(len(ops)))
-	return s.Store.Apply(ctx, ops)
-}
-
 // The tasks in a long line cost nothing while they wait, start in order, and outlive their pods.
 func TestRelease_LongLineOfWaitingTasks(t *testing.T) {
 	for name, limit := range map[string]core.Task{
@@ -101,10 +90,11 @@ func TestRelease_LongLineOfWaitingTasks(t *testing.T) {
 				c := clustertest.New(t)
 				defer c.StopAll()
 				var writes atomic.Int64
+				countOps := faultstore.Rule{Methods: faultstore.Apply, Before: func(call *faultstore.Call) { writes.Add(int64(len(call.Ops))) }}
 				var g clustertest.Gauge
 				start := func() {
 					for range 2 {
-						c.StartWith(writeMeter{c.Store.Connect(), &writes}, core.Options{}, g.During(3*time.Second))
+						c.StartWith(connect(c, countOps), core.Options{}, g.During(3*time.Second))
 					}
 				}
 				start()

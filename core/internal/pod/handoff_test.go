@@ -3,6 +3,7 @@ package pod_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func TestOnePodHasEachEntry(t *testing.T) {
 		c := clustertest.New(t)
 		var stops []context.CancelFunc
 		for range 4 {
-			stops = append(stops, startOn(c, &slowStore{Store: c.Store.Connect(), takes: 30 * time.Millisecond}))
+			stops = append(stops, startOn(c, connect(c, slowWrites(30*time.Millisecond))))
 		}
 		clustertest.AdvanceTime(3 * time.Second)
 		c.Put(clustertest.Jobs(400, true)...)
@@ -46,17 +47,19 @@ func TestRelease_ManyJobsStayWithTheirPods(t *testing.T) {
 		const n = 2400
 		c := clustertest.New(t)
 		var stops []context.CancelFunc
-		var stores []*slowStore
+		var stalled [4]atomic.Bool
 		for i := range 4 {
-			stores = append(stores, &slowStore{Store: c.Store.Connect(), takes: 10 * time.Millisecond})
-			stops = append(stops, c.StartWith(stores[i], core.Options{Name: fmt.Sprint("pod-", i)}, nil).Stop)
+			extra := slowWrites(890 * time.Millisecond)
+			extra.While = &stalled[i]
+			store := connect(c, extra, slowWrites(10*time.Millisecond))
+			stops = append(stops, c.StartWith(store, core.Options{Name: fmt.Sprint("pod-", i)}, nil).Stop)
 		}
 		clustertest.AdvanceTime(3 * time.Second)
 		c.Put(clustertest.Jobs(n, false)...)
 		clustertest.AdvanceTime(7*time.Second + 100*time.Millisecond)
-		stores[0].set(900 * time.Millisecond)
+		stalled[0].Store(true)
 		clustertest.AdvanceTime(900 * time.Millisecond)
-		stores[0].set(10 * time.Millisecond)
+		stalled[0].Store(false)
 		clustertest.AdvanceTime(3 * time.Second)
 		warm, conflicts := time.Now(), c.Count(core.EventConflict)
 		clustertest.AdvanceTime(6 * time.Second)

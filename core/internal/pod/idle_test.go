@@ -4,46 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
-
-// A dueCountingStore counts reads of the due index. If noWatch is set, it also delivers no change
-// notifications.
-type dueCountingStore struct {
-	core.Store
-
-	noWatch bool
-	dues    atomic.Int64
-	pages   atomic.Int64 // number of reads that returned entries
-}
-
-func (s *dueCountingStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	s.dues.Add(1)
-	recs, err := s.Store.Due(ctx, q)
-	if len(recs) > 0 {
-		s.pages.Add(1)
-	}
-	return recs, err
-}
-
-func (s *dueCountingStore) Watch(ctx context.Context, fn func(core.Change)) error {
-	if s.noWatch {
-		<-ctx.Done()
-		return nil
-	}
-	return s.Store.Watch(ctx, fn)
-}
 
 // Pods rarely read the due index while nothing is due. Jobs that become due during an idle period
 // still start on time.
 func TestIdlePeriod(t *testing.T) {
-	for name, noWatch := range map[string]bool{"with notifications": false, "announcements are lost": true} {
+	for name, deaf := range map[string]bool{"with notifications": false, "announcements are lost": true} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				c := clustertest.New(t)
@@ -53,10 +26,13 @@ func TestIdlePeriod(t *testing.T) {
 					c.Aliases = append(c.Aliases, fmt.Sprint("work-", i))
 				}
 				var pods []*clustertest.Pod
-				var stores []*dueCountingStore
+				var counts []*readCounts
 				for i := range 3 {
-					s := &dueCountingStore{Store: c.Store.Connect(), noWatch: noWatch}
-					stores = append(stores, s)
+					s, reads := countReads(c.Store.Connect())
+					if deaf {
+						s = faultstore.Wrap(s, noWatch)
+					}
+					counts = append(counts, reads)
 					pods = append(pods, c.StartWith(s, core.Options{Name: fmt.Sprint("pod-", i)}, func(_ context.Context, run core.Run) error {
 						if run.Labels["fails"] != "" && run.Attempt == 1 {
 							return errors.New("once more")
@@ -72,18 +48,18 @@ func TestIdlePeriod(t *testing.T) {
 				}
 				c.Put(nightly...)
 				clustertest.AdvanceTime(time.Minute)
-				for _, s := range stores {
-					s.dues.Store(0)
+				for _, reads := range counts {
+					reads.dues.Store(0)
 				}
 				clustertest.AdvanceTime(time.Minute)
-				for i, s := range stores {
-					if n := s.dues.Load(); n > 40 {
+				for i, reads := range counts {
+					if n := reads.dues.Load(); n > 40 {
 						t.Errorf("pod %d read the due index %d times in a minute without a fire time", i, n)
 					}
 				}
 
 				limit := 100 * time.Millisecond // maximum lateness
-				if noWatch {
+				if deaf {
 					limit = 4 * time.Second
 				}
 				for i, handler := range c.Aliases { // vary the delay and the offset within the second
@@ -122,13 +98,13 @@ func TestIdlePeriod(t *testing.T) {
 func TestIdlePeriodWithStoreLatency(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
-		s := &dueCountingStore{Store: clustertest.HighLatency(c.Store.Connect(), 30*time.Millisecond)}
+		s, reads := countReads(clustertest.HighLatency(c.Store.Connect(), 30*time.Millisecond))
 		c.StartWith(s, core.Options{}, nil)
 		c.Put(core.Job{ID: "nightly", Handler: "work", Schedule: core.Every(24 * time.Hour)})
 		clustertest.AdvanceTime(2 * time.Minute)
-		s.dues.Store(0)
+		reads.dues.Store(0)
 		clustertest.AdvanceTime(time.Minute)
-		if n := s.dues.Load(); n > 60 {
+		if n := reads.dues.Load(); n > 60 {
 			t.Errorf("the due index was read %d times in a minute without a fire time", n)
 		}
 		c.StopAll()

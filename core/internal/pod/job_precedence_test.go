@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // A contest is a race for one worker between a backlog of tasks and one fire time of a job that
@@ -37,7 +38,7 @@ func (s *contest) run(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		fire := time.Now().Add(4 * time.Second)
 		previous := fire.Add(-time.Second)
-		store := &slowStore{Store: c.Store.Connect(), takes: contestWrite}
+		store := connect(c, slowWrites(contestWrite))
 		ttl := 2 * (time.Second + s.renewal - contestWrite/2) // a claim is renewed after half of its TTL
 		options := core.Options{Concurrency: s.workers, SessionTTL: ttl, Drain: -1}
 		c.StartWith(store, options, func(ctx context.Context, run core.Run) error {
@@ -126,7 +127,7 @@ func TestJobKeepsItsPrecedenceDuringWrites(t *testing.T) {
 func TestBackfillKeepsItsWorkerBetweenRuns(t *testing.T) {
 	for _, runTime := range []time.Duration{10 * time.Millisecond, 100 * time.Millisecond} {
 		clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-			store := &slowStore{Store: c.Store.Connect(), takes: contestWrite}
+			store := connect(c, slowWrites(contestWrite))
 			c.StartWith(store, core.Options{Concurrency: 1}, func(ctx context.Context, _ core.Run) error {
 				clock.Sleep(ctx, runTime)
 				return nil
@@ -142,35 +143,26 @@ func TestBackfillKeepsItsWorkerBetweenRuns(t *testing.T) {
 	}
 }
 
-// A slowJobStore delays the writes of the job "job" while slow is set, as a slow shard would.
-type slowJobStore struct {
-	core.Store
-
-	delay        time.Duration
-	losesReplies bool
-	slow         atomic.Bool
-}
-
-func (s *slowJobStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	applied, err := s.Store.Apply(ctx, ops)
-	i := slices.IndexFunc(ops, func(op core.Op) bool { return op.Old.Key == "job/job" })
-	if err != nil || i < 0 || !s.slow.Load() {
-		return applied, err
-	}
-	clock.Sleep(ctx, s.delay)
-	if s.losesReplies {
-		applied.Results[i] = core.Result{Err: core.ErrUncertain}
-	}
-	return applied, nil
+// slowJob delays the replies to writes of the job "job" while slow is set, as a slow shard would.
+// If failure is not nil, it replaces the result of the job's operation.
+func slowJob(slow *atomic.Bool, delay time.Duration, failure error) faultstore.Rule {
+	return faultstore.Rule{Methods: faultstore.Apply, While: slow, After: func(call *faultstore.Call) {
+		if i := slices.Index(call.Keys, "job/job"); i >= 0 && call.Err == nil {
+			if clock.Sleep(call.Ctx, delay); failure != nil {
+				call.Results[i] = core.Result{Err: failure}
+			}
+		}
+	}}
 }
 
 func TestEarlyClaimKeepsItsWorkerWhenCommittedLate(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-		store := &slowJobStore{Store: c.Store.Connect(), delay: 200 * time.Millisecond}
+		var slow atomic.Bool
+		store := connect(c, slowJob(&slow, 200*time.Millisecond, nil))
 		c.StartWith(store, core.Options{Concurrency: 1, Drain: -1}, tasksTake(never))
 		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Second)})
 		time.Sleep(1500 * time.Millisecond)
-		store.slow.Store(true)
+		slow.Store(true)
 		time.Sleep(550 * time.Millisecond) // the claim of the second fire time is in flight
 		tasks := c.EnqueueSeries(1, core.Task{})
 		time.Sleep(time.Second)
@@ -181,10 +173,11 @@ func TestEarlyClaimKeepsItsWorkerWhenCommittedLate(t *testing.T) {
 // A job whose writes keep failing is due, but it cannot use a worker.
 func TestUnwritableJobKeepsNoWorkerFromTasks(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-		store := &slowJobStore{Store: c.Store.Connect(), delay: 2 * time.Second, losesReplies: true}
-		defer store.slow.Store(false)
+		var slow atomic.Bool
+		store := connect(c, slowJob(&slow, 2*time.Second, core.ErrUncertain))
+		defer slow.Store(false)
 		c.StartWith(store, core.Options{Concurrency: 1}, func(context.Context, core.Run) error {
-			store.slow.Store(true)
+			slow.Store(true)
 			return nil
 		})
 		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Second)})
@@ -200,9 +193,10 @@ func TestUnwritableJobKeepsNoWorkerFromTasks(t *testing.T) {
 // A job keeps only one worker during its write, so tasks can use the others.
 func TestTasksUseTheWorkersThatAWritingJobLeaves(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-		store := &slowJobStore{Store: c.Store.Connect(), delay: 2 * time.Second}
+		var slow atomic.Bool
+		store := connect(c, slowJob(&slow, 2*time.Second, nil))
 		c.StartWith(store, core.Options{Concurrency: 4, Drain: -1}, func(ctx context.Context, run core.Run) error {
-			store.slow.Store(true)
+			slow.Store(true)
 			return tasksTake(never)(ctx, run)
 		})
 		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Second)})

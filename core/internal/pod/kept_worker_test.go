@@ -3,6 +3,7 @@ package pod_test
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,10 +60,11 @@ func TestGroupOutageFreesAKeptWorker(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
-		store := &partialOutage{Store: c.Store.Connect(), prefix: "group/"}
+		var down atomic.Bool
+		store := connect(c, refuseReads("group/", &down))
 		keepWorkerForSlot(c, store)
 		before := len(c.Ran("load"))
-		store.down.Store(true)
+		down.Store(true)
 		time.Sleep(3 * time.Second)
 		if len(c.Ran("load")) == before {
 			t.Error("the worker still waits for a group whose record is unavailable")

@@ -1,8 +1,6 @@
 package pod_test
 
 import (
-	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,64 +12,47 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
-// A laneFaultStore can drop change notifications, and fail the reads that include stripe 0.
-type laneFaultStore struct {
-	core.Store
+// dropNotifications drops change notifications silently while deaf is set, or always if it is nil.
+func dropNotifications(deaf *atomic.Bool) faultstore.Rule {
+	return faultstore.Rule{Methods: faultstore.Notify, While: deaf, LoseRequest: true}
+}
 
-	deaf, shardDown atomic.Bool
+// reportGaps is like dropNotifications, but reports each loss to the pod.
+func reportGaps(deaf *atomic.Bool) faultstore.Rule {
+	rule := dropNotifications(deaf)
+	rule.Before = func(call *faultstore.Call) { core.ReportWatchGap(call.Ctx) }
+	return rule
+}
 
-	reportsGaps bool
-	perEntry    time.Duration // how long Due takes for each record
+// slowIndex delays a read of the due index for each entry that it returns.
+func slowIndex(perEntry time.Duration) faultstore.Rule {
+	return faultstore.Rule{Methods: faultstore.Due, After: func(call *faultstore.Call) { clock.Sleep(call.Ctx, time.Duration(len(call.Records))*perEntry) }}
 }
 
 func inStripeZero(key string) bool {
 	return strings.HasPrefix(key, "job/") && core.StripeOf(key, core.DefaultStripes) == 0
 }
 
-func (s *laneFaultStore) Watch(ctx context.Context, fn func(core.Change)) error {
-	return s.Store.Watch(ctx, func(c core.Change) {
-		if !s.deaf.Load() {
-			fn(c)
-		} else if s.reportsGaps {
-			core.ReportWatchGap(ctx)
-		}
-	})
-}
-
-func (s *laneFaultStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if s.shardDown.Load() && slices.ContainsFunc(q.Keys, inStripeZero) {
-		return nil, errors.New("the shard is down")
-	}
-	return s.Store.Get(ctx, q)
-}
-
-func (s *laneFaultStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	if s.shardDown.Load() && slices.Contains(q.Stripes, 0) {
-		return nil, errors.New("the shard is down")
-	}
-	recs, err := s.Store.Due(ctx, q)
-	if s.perEntry > 0 {
-		clock.Sleep(ctx, time.Duration(len(recs))*s.perEntry)
-	}
-	return recs, err
-}
-
 func TestTasksRunBesideAnUnavailableShard(t *testing.T) {
 	for _, task := range []core.Task{{}, {Group: "g", GroupLimit: 5}} {
 		clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-			store := &laneFaultStore{Store: c.Store.Connect()}
+			var shardDown atomic.Bool
+			store := connect(c, faultstore.Rule{Methods: faultstore.Get | faultstore.Due, While: &shardDown, Refuse: errUnreachable, If: func(call *faultstore.Call) bool {
+				return slices.ContainsFunc(call.Keys, inStripeZero) || slices.Contains(call.Due.Stripes, 0)
+			}})
 			c.StartWith(store, core.Options{}, nil)
 			time.Sleep(time.Second)
-			store.shardDown.Store(true)
+			shardDown.Store(true)
 			for i := range 200 {
 				task.ID = strconv.Itoa(i)
 				c.EnqueueSeries(1, task)
 				time.Sleep(10 * time.Millisecond)
 			}
 			during := len(c.Ran(""))
-			store.shardDown.Store(false)
+			shardDown.Store(false)
 			time.Sleep(time.Second)
 			if after := len(c.Ran("")); during < 190 || during == 200 || after != 200 {
 				t.Errorf("group %q: of 200 tasks, %d ran during the outage and %d in all", task.Group, during, after)
@@ -82,8 +63,7 @@ func TestTasksRunBesideAnUnavailableShard(t *testing.T) {
 
 func TestBurstWithoutNotificationsRunsAtFullSpeed(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-		store := &laneFaultStore{Store: c.Store.Connect()}
-		store.deaf.Store(true)
+		store := connect(c, dropNotifications(nil))
 		c.EnqueueSeries(1, core.Task{})
 		c.StartWith(store, core.Options{}, nil)
 		time.Sleep(100 * time.Millisecond)
@@ -100,10 +80,11 @@ func TestLostNotificationAmongManyGroups(t *testing.T) {
 		for i := range 60 {
 			c.EnqueueSeries(30, core.Task{Group: strconv.Itoa(i), GroupRate: core.Rate{Starts: 1, Per: time.Hour}})
 		}
-		store := &laneFaultStore{Store: c.Store.Connect(), reportsGaps: true}
+		var deaf atomic.Bool
+		store := connect(c, reportGaps(&deaf))
 		c.StartWith(store, core.Options{}, nil)
 		time.Sleep(10 * time.Second)
-		store.deaf.Store(true)
+		deaf.Store(true)
 		for _, group := range []string{"a", "b", "c"} {
 			ids := c.EnqueueSeries(1, core.Task{Group: group})
 			time.Sleep(500 * time.Millisecond)
@@ -119,7 +100,7 @@ func TestTaskBehindAnotherLanesBacklogRuns(t *testing.T) {
 	slow, fast := groupsInOneLine()
 	clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
 		limited := c.EnqueueSeries(5000, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
-		c.StartWith(&laneFaultStore{Store: c.Store.Connect(), perEntry: 3 * time.Millisecond}, core.Options{Concurrency: 1}, nil)
+		c.StartWith(connect(c, slowIndex(3*time.Millisecond)), core.Options{Concurrency: 1}, nil)
 		time.Sleep(5 * time.Second)
 		before := len(c.Ran(""))
 		hidden := c.EnqueueSeries(1, core.Task{Group: fast})
@@ -140,22 +121,22 @@ func TestUnservedTasksDoNotHideTheirGroup(t *testing.T) {
 		c.EnqueueSeries(unserved, core.Task{Group: "g", Handler: "renamed"})
 		time.Sleep(time.Second)
 		ids := c.EnqueueSeries(3, task)
-		faults := &laneFaultStore{Store: c.Store.Connect(), reportsGaps: true, perEntry: 20 * time.Microsecond}
-		store := &readCounter{Store: faults}
+		var deaf atomic.Bool
+		store, reads := countReads(connect(c, reportGaps(&deaf), slowIndex(20*time.Microsecond)))
 		c.StartWith(store, core.Options{}, nil)
 		time.Sleep(time.Second)
 		c.ExpectStarts(ids...)
 
 		time.Sleep(10 * time.Second)
-		faults.deaf.Store(true)
+		deaf.Store(true)
 		ids = append(ids, c.EnqueueSeries(3, task)...)
 		time.Sleep(time.Second)
 		c.ExpectStarts(ids...)
 
 		time.Sleep(5 * time.Second)
-		store.entries.Store(0)
+		reads.entries.Store(0)
 		time.Sleep(15 * time.Second)
-		if n := store.entries.Load(); n >= unserved {
+		if n := reads.entries.Load(); n >= unserved {
 			t.Errorf("the pod has read %d entries again although nothing has changed", n)
 		}
 	})
@@ -186,7 +167,7 @@ func TestBusyPodFindsAGroupHiddenInASharedLine(t *testing.T) {
 		c.EnqueueSeries(5000, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
 		time.Sleep(time.Second)
 		hidden := c.EnqueueSeries(1, core.Task{Group: fast})
-		c.StartWith(&laneFaultStore{Store: c.Store.Connect(), perEntry: 20 * time.Microsecond}, core.Options{Concurrency: 1, Drain: -1}, clustertest.TakesAsNamed)
+		c.StartWith(connect(c, slowIndex(20*time.Microsecond)), core.Options{Concurrency: 1, Drain: -1}, clustertest.TakesAsNamed)
 		time.Sleep(6 * time.Second)
 		if countStarts(c, hidden...) != 1 {
 			t.Error("the hidden group has had no turn")
@@ -200,10 +181,11 @@ func TestGapDuringADeepScanRepeatsIt(t *testing.T) {
 	clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
 		c.EnqueueSeries(600, core.Task{Group: slow, GroupRate: core.Rate{Starts: 2, Per: time.Hour}})
 		c.EnqueueSeries(6000, core.Task{Queue: "other", Group: groupAfter(slow, "other")})
-		store := &laneFaultStore{Store: c.Store.Connect(), reportsGaps: true, perEntry: 100 * time.Microsecond}
+		var deaf atomic.Bool
+		store := connect(c, reportGaps(&deaf), slowIndex(100*time.Microsecond))
 		c.StartWith(store, core.Options{}, nil)
 		time.Sleep(6 * time.Second)
-		store.deaf.Store(true)
+		deaf.Store(true)
 		hidden := c.EnqueueSeries(1, core.Task{Group: fast})
 		time.Sleep(time.Minute)
 		expectHiddenStarts(c, hidden)

@@ -319,43 +319,24 @@ func TestGroupsInOneLineDoNotBlockEachOther(t *testing.T) {
 	})
 }
 
-// A readCounter counts the reads of records and of the due index.
-type readCounter struct {
-	core.Store
-
-	reads   atomic.Int64
-	entries atomic.Int64 // records that Due has returned
-}
-
-func (s *readCounter) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	s.reads.Add(int64(len(q.Keys)))
-	return s.Store.Get(ctx, q)
-}
-
-func (s *readCounter) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	recs, err := s.Store.Due(ctx, q)
-	s.reads.Add(1)
-	s.entries.Add(int64(len(recs)))
-	return recs, err
-}
-
 func TestGroupsSleepUntilTheirRateWindowOpens(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		for i := range 200 {
 			c.EnqueueSeries(2, core.Task{Group: strconv.Itoa(i), GroupRate: core.Rate{Starts: 1, Per: 30 * time.Second}})
 		}
-		store := &readCounter{Store: c.Store.Connect()}
+		store, reads := countReads(c.Store.Connect())
 		c.StartWith(store, core.Options{Concurrency: 8}, nil)
 		time.Sleep(5 * time.Second)
-		store.reads.Store(0)
-		store.entries.Store(0)
+		reads.keys.Store(0)
+		reads.dues.Store(0)
+		reads.entries.Store(0)
 		time.Sleep(20 * time.Second)
 		survey, err := c.Client().Survey(t.Context(), core.SurveyQuery{})
 		c.Must(err)
-		if rate := store.reads.Load() / 20; rate > 20 || len(survey.OverdueTasks) > 0 || len(c.Ran("")) != 200 {
+		if rate := (reads.keys.Load() + reads.dues.Load()) / 20; rate > 20 || len(survey.OverdueTasks) > 0 || len(c.Ran("")) != 200 {
 			t.Errorf("%d reads a second after %d runs; overdue: %v", rate, len(c.Ran("")), survey.OverdueTasks)
 		}
-		if rate := store.entries.Load() / 20; rate > 100 {
+		if rate := reads.entries.Load() / 20; rate > 100 {
 			t.Errorf("the pod reads %d entries of the due index a second", rate)
 		}
 

@@ -2,7 +2,6 @@ package pod_test
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,17 +9,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
-
-// A blackHoleStore is unreachable while cut is set, and cannot tell that its writes never arrive.
-type blackHoleStore struct{ *disconnectableStore }
-
-func (b blackHoleStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if b.cut.Load() && len(ops) > 0 {
-		return core.Applied{Results: slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))}, nil
-	}
-	return b.disconnectableStore.Apply(ctx, ops)
-}
 
 // A pod has resent a run's result without a response, and another pod has taken the run over. The
 // claim is gone in both cases, but the first pod must not conclude that its result was stored.
@@ -31,7 +21,8 @@ func TestResentResultAfterATakeoverIsRefused(t *testing.T) {
 				c := clustertest.New(t)
 				defer c.StopAll()
 				var cut atomic.Bool
-				c.StartWith(blackHoleStore{&disconnectableStore{c.Store.Connect(), &cut}}, core.Options{Name: "first"}, func(context.Context, core.Run) error {
+				blackHole := faultstore.Rule{Methods: faultstore.Apply, While: &cut, If: faultstore.HasOps, LoseRequest: true}
+				c.StartWith(connect(c, blackHole, disconnect(&cut)), core.Options{Name: "first"}, func(context.Context, core.Run) error {
 					cut.Store(true)
 					return nil
 				})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,27 +12,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
-
-// A freezingStore goes down in the middle of the first write of a job once it is armed. That
-// write stays on its way to the store.
-type freezingStore struct {
-	*disconnectableStore
-
-	armed   atomic.Bool
-	delayed chan []core.Op
-}
-
-func (s *freezingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if len(ops) != 1 || ops[0].Old.Key != "job/job" || !s.armed.Swap(false) {
-		return s.disconnectableStore.Apply(ctx, ops)
-	}
-	s.cut.Store(true)
-	claim := ops[0]
-	claim.New.State = bytes.Clone(claim.New.State) // the pod reuses the buffer
-	s.delayed <- []core.Op{claim}
-	return core.Applied{Results: []core.Result{{Err: core.ErrUncertain}}}, nil
-}
 
 // An outage begins while a claim is on its way, and ends the pod's session. The store applies the claim
 // before the pod reads the record again, or only afterwards. The run has not started, so it is not lost.
@@ -41,15 +23,29 @@ func TestClaimInFlightDuringAnOutageIsReturned(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				c := clustertest.New(t)
 				defer c.StopAll()
-				store := &freezingStore{disconnectableStore: &disconnectableStore{c.Store.Connect(), new(atomic.Bool)}, delayed: make(chan []core.Op, 1)}
+				var armed, cut atomic.Bool
+				delayed := make(chan []core.Op, 1)
+				store := connect(c, faultstore.Rule{
+					Methods: faultstore.Apply,
+					If: func(call *faultstore.Call) bool {
+						return slices.Equal(call.Keys, []string{"job/job"}) && armed.Swap(false)
+					},
+					Before: func(call *faultstore.Call) { // the store goes down, and the claim stays on its way
+						cut.Store(true)
+						claim := call.Ops[0]
+						claim.New.State = bytes.Clone(claim.New.State) // the pod reuses the buffer
+						delayed <- []core.Op{claim}
+					},
+					LoseRequest: true,
+				}, disconnect(&cut))
 				c.StartWith(store, core.Options{}, func(context.Context, core.Run) error { return nil })
 				c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.At(time.Now().Add(2 * time.Second))})
-				store.armed.Store(true)
-				claim := <-store.delayed
+				armed.Store(true)
+				claim := <-delayed
 				if err := c.Client().Hold(t.Context(), core.Hold{Reason: "keeps the pod from claiming again at once"}); err != nil {
 					t.Fatal(err)
 				}
-				time.AfterFunc(30*time.Second, func() { store.cut.Store(false) })
+				time.AfterFunc(30*time.Second, func() { cut.Store(false) })
 				time.Sleep(30*time.Second + appliedAfter)
 				if _, err := c.Store.Apply(t.Context(), claim); err != nil {
 					t.Fatal(err)

@@ -13,24 +13,25 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // A leaseStore forgets sessions, as etcd does when their leases expire during an outage.
 type leaseStore struct {
-	recoveringStore
+	*memory.Store
 
 	forgotten *sync.Map // IDs of the sessions whose leases have expired
 }
 
 func (l leaseStore) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if _, gone := l.forgotten.Load(s.ID); gone && !l.cut.Load() {
+	if _, gone := l.forgotten.Load(s.ID); gone {
 		return core.Session{}, core.ErrSessionLost
 	}
-	return l.disconnectableStore.RenewSession(ctx, s)
+	return l.Store.RenewSession(ctx, s)
 }
 
 func (l leaseStore) Sessions(ctx context.Context) ([]core.Session, error) {
-	all, err := l.disconnectableStore.Sessions(ctx)
+	all, err := l.Store.Sessions(ctx)
 	return slices.DeleteFunc(all, func(s core.Session) bool {
 		_, gone := l.forgotten.Load(s.ID)
 		return gone && !s.Ended
@@ -51,7 +52,7 @@ func TestHeavy_OutageThatExpiresLeasesRepeatsNothing(t *testing.T) {
 			if i == len(cut)-1 {
 				takes = 20 * time.Second
 			}
-			store := leaseStore{recoveringStore{&disconnectableStore{c.Store.Connect(), &cut[i]}, &writesDown[i]}, &forgotten}
+			store := faultstore.Wrap(leaseStore{c.Store.Connect(), &forgotten}, refuseWrites(&writesDown[i]), disconnect(&cut[i]))
 			c.StartWith(store, core.Options{Name: fmt.Sprint("pod-", i), Concurrency: 12}, func(context.Context, core.Run) error {
 				time.Sleep(takes)
 				return nil
@@ -92,28 +93,6 @@ func TestHeavy_OutageThatExpiresLeasesRepeatsNothing(t *testing.T) {
 	})
 }
 
-// A shardStore can lose access to the job records while its sessions keep working. A
-// Redis Cluster behaves in this way when one of its primaries is down.
-type shardStore struct {
-	*memory.Store
-
-	readsDown, writesDown *atomic.Bool
-}
-
-func (s shardStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if s.writesDown.Load() && len(ops) > 0 {
-		return core.Applied{}, errUnreachable
-	}
-	return s.Store.Apply(ctx, ops)
-}
-
-func (s shardStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	if s.readsDown.Load() {
-		return nil, errUnreachable
-	}
-	return s.Store.Due(ctx, q)
-}
-
 // A claim that has expired during an outage of its shard does not show that its pod has forgotten
 // the run. The run's pod reconnects a little later than the other pod.
 func TestOutageOfOneShardRepeatsNothing(t *testing.T) {
@@ -125,10 +104,10 @@ func TestOutageOfOneShardRepeatsNothing(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			return nil
 		}
-		c.StartWith(shardStore{c.Store.Connect(), &down, &ownerDown}, core.Options{Name: "owner"}, slow)
+		c.StartWith(connect(c, refuse(faultstore.Due, &down), refuseWrites(&ownerDown)), core.Options{Name: "owner"}, slow)
 		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Recover: core.RecoverRerun})
 		time.Sleep(2 * time.Second)
-		c.StartWith(shardStore{c.Store.Connect(), &down, &down}, core.Options{Name: "other"}, slow)
+		c.StartWith(connect(c, refuse(faultstore.Due, &down), refuseWrites(&down)), core.Options{Name: "other"}, slow)
 		time.Sleep(2 * time.Second)
 		down.Store(true)
 		ownerDown.Store(true)
@@ -143,20 +122,6 @@ func TestOutageOfOneShardRepeatsNothing(t *testing.T) {
 	})
 }
 
-// A recoveringStore is disconnected in an outage, and may then still reject writes to the job records.
-type recoveringStore struct {
-	*disconnectableStore
-
-	writesDown *atomic.Bool
-}
-
-func (s recoveringStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if s.writesDown.Load() && len(ops) > 0 {
-		return core.Applied{}, errUnreachable
-	}
-	return s.disconnectableStore.Apply(ctx, ops)
-}
-
 // An outage ends all sessions, and the job's shard returns long after the rest of the store. The owner
 // of the run cannot transfer its claim before the other pod declares the old session dead.
 func TestClaimOutlastsItsSessionUntilItsShardReturns(t *testing.T) {
@@ -168,10 +133,10 @@ func TestClaimOutlastsItsSessionUntilItsShardReturns(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			return nil
 		}
-		c.StartWith(recoveringStore{&disconnectableStore{c.Store.Connect(), &cut}, &ownerDown}, core.Options{Name: "owner"}, slow)
+		c.StartWith(connect(c, refuseWrites(&ownerDown), disconnect(&cut)), core.Options{Name: "owner"}, slow)
 		c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.At(time.Now().Add(time.Second)), Recover: core.RecoverRerun})
 		time.Sleep(2 * time.Second)
-		c.StartWith(recoveringStore{&disconnectableStore{c.Store.Connect(), &cut}, &otherDown}, core.Options{Name: "other"}, slow)
+		c.StartWith(connect(c, refuseWrites(&otherDown), disconnect(&cut)), core.Options{Name: "other"}, slow)
 		time.Sleep(2 * time.Second)
 		parts := []*atomic.Bool{&cut, &otherDown, &ownerDown}
 		for _, down := range parts {

@@ -2,12 +2,13 @@ package pod_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
-	"github.com/belfry-io/belfry/internal/testutil/partition"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // retryOutlivedTask has a task recorded as lost during a partition, and retries it while its first
@@ -16,7 +17,8 @@ func retryOutlivedTask(c *clustertest.Cluster, task core.Task, keepOther bool) (
 	c.T.Helper()
 	task.AtMostOnce = true
 	id = c.EnqueueSeries(1, task)[0]
-	store := &partition.Store{Store: c.Store.Connect()}
+	var down atomic.Bool
+	store := connect(c, refuse(faultstore.Apply|faultstore.OpenSession|faultstore.RenewSession, &down))
 	c.StartWith(store, core.Options{}, func(_ context.Context, run core.Run) error {
 		if run.Job == id && len(c.Ran(id)) == 1 {
 			clustertest.AdvanceTime(time.Minute)
@@ -25,14 +27,14 @@ func retryOutlivedTask(c *clustertest.Cluster, task core.Task, keepOther bool) (
 	})
 	clustertest.AdvanceTime(2 * time.Second)
 
-	store.Down.Store(true)
+	down.Store(true)
 	other := c.Start(core.Options{}, nil)
 	clustertest.AdvanceTime(30 * time.Second)
 	if !keepOther {
 		other.Stop()
 		c.Must(other.WaitForExit())
 	}
-	store.Down.Store(false)
+	down.Store(false)
 	clustertest.AdvanceTime(10 * time.Second)
 
 	_, err := c.Client().RetryTask(c.T.Context(), id)

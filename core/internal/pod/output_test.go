@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // outputsOf returns the output records in the store.
@@ -87,7 +89,14 @@ func TestOutputIsBounded(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const runs = 100
 		c := clustertest.New(t)
-		store := &outputMeter{Store: c.Store.Connect()}
+		var largest atomic.Int64 // written by one goroutine of the pod
+		store := connect(c, faultstore.Rule{Methods: faultstore.Apply, If: writesOutput, Before: func(call *faultstore.Call) {
+			size := 0
+			for _, op := range call.Ops {
+				size += len(op.New.Spec)
+			}
+			largest.Store(max(largest.Load(), int64(size)))
+		}})
 		page := strings.Repeat("0123456789abcde\n", 2048)
 		p := c.StartWith(store, core.Options{Concurrency: runs}, func(ctx context.Context, run core.Run) error {
 			for ctx.Err() == nil {
@@ -105,7 +114,7 @@ func TestOutputIsBounded(t *testing.T) {
 		if n := len(outputsOf(c)); n != runs {
 			t.Errorf("%d of %d runs can be followed", n, runs)
 		}
-		if most := store.most.Load(); most > 256<<10 || most == 0 {
+		if most := largest.Load(); most > 256<<10 || most == 0 {
 			t.Errorf("the pod wrote %d bytes at once", most)
 		}
 		if o := outputOf(c, "job-7"); len(o.Text) > 16<<10 || o.Wrote < 1<<20 {
@@ -119,28 +128,8 @@ func TestOutputIsBounded(t *testing.T) {
 	})
 }
 
-// An outputMeter is a store that measures the output written in each batch and can reject such
-// writes.
-type outputMeter struct {
-	core.Store
-
-	most atomic.Int64 // written by one goroutine of the pod
-	full bool
-}
-
-func (m *outputMeter) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if len(ops) == 0 || !strings.HasPrefix(ops[0].Old.Key, "output/") {
-		return m.Store.Apply(ctx, ops)
-	}
-	if m.full {
-		return core.Applied{}, fmt.Errorf("no room: %w", core.ErrFull)
-	}
-	size := int64(0)
-	for i := range ops {
-		size += int64(len(ops[i].New.Spec))
-	}
-	m.most.Store(max(m.most.Load(), size))
-	return m.Store.Apply(ctx, ops)
+func writesOutput(call *faultstore.Call) bool {
+	return faultstore.HasOps(call) && strings.HasPrefix(call.Keys[0], "output/")
 }
 
 // If the store has no space for output, the output is visible only after the run ends. The run
@@ -148,7 +137,8 @@ func (m *outputMeter) Apply(ctx context.Context, ops []core.Op) (core.Applied, e
 func TestFullStoreHarmsNoRun(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
-		p := c.StartWith(&outputMeter{Store: c.Store.Connect(), full: true}, core.Options{}, func(_ context.Context, run core.Run) error {
+		full := faultstore.Rule{Methods: faultstore.Apply, If: writesOutput, Refuse: fmt.Errorf("no room: %w", core.ErrFull)}
+		p := c.StartWith(connect(c, full), core.Options{}, func(_ context.Context, run core.Run) error {
 			_, err := io.WriteString(run.Output(), "done\n")
 			time.Sleep(10 * time.Second)
 			return err
@@ -166,19 +156,12 @@ func TestFullStoreHarmsNoRun(t *testing.T) {
 	})
 }
 
-// A smallEntriesOnly store rejects history entries above 8 KiB, as a full Redis does.
-type smallEntriesOnly struct{ core.Store }
-
-func (s smallEntriesOnly) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	for i := range ops {
-		for _, e := range ops[i].History {
-			if len(e.Data) > 8<<10 {
-				return core.Applied{}, core.ErrFull
-			}
-		}
-	}
-	return s.Store.Apply(ctx, ops)
-}
+// smallEntriesOnly rejects history entries above 8 KiB, as a full Redis does.
+var smallEntriesOnly = faultstore.Rule{Methods: faultstore.Apply, Refuse: core.ErrFull, If: func(call *faultstore.Call) bool {
+	return slices.ContainsFunc(call.Ops, func(op core.Op) bool {
+		return slices.ContainsFunc(op.History, func(e core.Entry) bool { return len(e.Data) > 8<<10 })
+	})
+}}
 
 // The earlier attempts make an outcome too large for a full store, even after its own error and
 // output were truncated.
@@ -186,7 +169,7 @@ func TestFullStoreAcceptsOutcomeAfterManyAttempts(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		text := strings.Repeat("x", 2000)
-		p := c.StartWith(smallEntriesOnly{c.Store.Connect()}, core.Options{}, func(_ context.Context, run core.Run) error {
+		p := c.StartWith(connect(c, smallEntriesOnly), core.Options{}, func(_ context.Context, run core.Run) error {
 			_, _ = io.WriteString(run.Output(), text)
 			return errors.New(text)
 		})

@@ -3,8 +3,6 @@ package pod_test
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,21 +15,6 @@ import (
 // The tests in this file check that nothing keeps a healthy pod from storing its outcomes and claim
 // renewals. Another pod would repeat the run or record it as lost.
 
-// A partialOutage is a store that cannot read the records with a key prefix while down is set.
-type partialOutage struct {
-	core.Store
-
-	prefix string
-	down   atomic.Bool
-}
-
-func (s *partialOutage) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if s.down.Load() && slices.ContainsFunc(q.Keys, func(key string) bool { return strings.HasPrefix(key, s.prefix) }) {
-		return nil, errors.New("the node that has the record is down")
-	}
-	return s.Store.Get(ctx, q)
-}
-
 // A job's next run waits for a slot request that gets no response.
 func TestSlotRequestDoesNotDelayOutcomesOrRenewals(t *testing.T) {
 	for _, length := range []time.Duration{3 * time.Second, time.Minute} {
@@ -39,7 +22,8 @@ func TestSlotRequestDoesNotDelayOutcomesOrRenewals(t *testing.T) {
 			c := clustertest.New(t)
 			defer c.StopAll()
 			var g clustertest.Gauge
-			store := &partialOutage{Store: c.Store.Connect(), prefix: "group/"}
+			var down atomic.Bool
+			store := connect(c, refuseReads("group/", &down))
 			c.StartWith(store, core.Options{Name: "first"}, g.During(length))
 			time.Sleep(2 * time.Second)
 			job := grouped(1, 5, core.Manual())[0]
@@ -47,14 +31,14 @@ func TestSlotRequestDoesNotDelayOutcomesOrRenewals(t *testing.T) {
 			c.Put(job)
 			c.RunNow(job.ID)
 			time.Sleep(time.Second)
-			store.down.Store(true)
+			down.Store(true)
 			c.RunNow(job.ID)
 			c.StartWith(store, core.Options{Name: "second"}, g.During(length))
 			time.Sleep(length + time.Second)
 			if n := c.Job(job.ID).Counts; n.Succeeded != 1 {
 				t.Errorf("a run of %v has ended, but the counts are %+v", length, n)
 			}
-			store.down.Store(false)
+			down.Store(false)
 			time.Sleep(length + 30*time.Second)
 			if n := c.Job(job.ID).Counts; n.Succeeded != 2 || len(c.Ran(job.ID)) != 2 {
 				t.Errorf("2 runs of %v were executed %d times: %+v", length, len(c.Ran(job.ID)), n)
@@ -105,8 +89,9 @@ func TestOutputReadDoesNotDelayRenewals(t *testing.T) {
 		c.Put(core.Job{ID: "a", Handler: "work", Schedule: core.Manual(), Overlap: core.OverlapAllow})
 		c.RunNow("a")
 		time.Sleep(time.Second)
-		store := &partialOutage{Store: c.Store.Connect(), prefix: "output/"}
-		store.down.Store(true)
+		var down atomic.Bool
+		store := connect(c, refuseReads("output/", &down))
+		down.Store(true)
 		c.StartWith(store, core.Options{Name: "healthy"}, g.During(time.Minute))
 		time.Sleep(2 * time.Second)
 		c.RunNow("a")
@@ -150,18 +135,19 @@ func TestMissingDefinitionDoesNotBlockADrain(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()
 		var g clustertest.Gauge
-		store := &partialOutage{Store: noWatchStore{c.Store.Connect()}, prefix: "job/"}
+		var down atomic.Bool
+		store := connect(c, noWatch, refuseReads("job/", &down))
 		job := core.Job{ID: "a", Handler: "work", Schedule: core.At(time.Now().Add(2 * time.Second))}
 		c.Put(job)
 		p := c.StartWith(store, core.Options{}, g.During(2*time.Second))
 		time.Sleep(3 * time.Second)
-		store.down.Store(true)
+		down.Store(true)
 		job.Timeout = time.Hour
 		c.Put(job)
 		time.Sleep(1300 * time.Millisecond)
 		a, err := c.Store.Apply(t.Context(), []core.Op{{Old: c.Record("a"), Delete: true}})
 		c.Must(errors.Join(err, a.Results[0].Err))
-		store.down.Store(false)
+		down.Store(false)
 		p.Stop()
 		c.Must(p.WaitForExit())
 	})

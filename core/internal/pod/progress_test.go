@@ -42,14 +42,15 @@ func testBesideManyGroups(t *testing.T, groups int) {
 func TestOrderedGroupsThatAreDueLaterCostNoReads(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		const groups = 1000
-		store := &readCounter{Store: c.Store.Connect()}
+		store, reads := countReads(c.Store.Connect())
 		c.StartWith(store, core.Options{}, nil)
 		at := time.Now().Add(70 * time.Second)
 		enqueueEach(c, groups, func(i int) core.Task { return core.Task{Group: strconv.Itoa(i), Ordered: true, At: at} })
 		time.Sleep(5 * time.Second)
-		store.reads.Store(0)
+		reads.keys.Store(0)
+		reads.dues.Store(0)
 		time.Sleep(time.Minute)
-		if rate := store.reads.Load() / 60; rate > 15 {
+		if rate := (reads.keys.Load() + reads.dues.Load()) / 60; rate > 15 {
 			t.Errorf("the idle pod makes %d reads a second", rate)
 		}
 		time.Sleep(time.Until(at) + 100*time.Millisecond)
@@ -89,8 +90,7 @@ func TestIdlePodHelpsWithoutNotifications(t *testing.T) {
 		c.Start(core.Options{Concurrency: 1, Drain: -1}, clustertest.TakesAsNamed)
 		c.EnqueueSlow(1, time.Hour, core.Task{})
 		time.Sleep(time.Second)
-		store := &laneFaultStore{Store: c.Store.Connect()}
-		store.deaf.Store(true)
+		store := connect(c, dropNotifications(nil))
 		c.StartWith(store, core.Options{}, clustertest.TakesAsNamed)
 		time.Sleep(2 * time.Second)
 		ids := c.EnqueueSeries(50, core.Task{})
@@ -142,8 +142,9 @@ func TestSlotsLeaveAPodThatAlwaysHasANextTask(t *testing.T) {
 			rival := c.EnqueueSeries(1, core.Task{Queue: "other", Group: "g", GroupLimit: 2})
 			time.Sleep(time.Second)
 			c.EnqueueSeries(1000, core.Task{Group: "g", GroupLimit: 2})
-			store := &laneFaultStore{Store: c.Store.Connect()}
-			store.deaf.Store(deaf)
+			var drops atomic.Bool
+			drops.Store(deaf)
+			store := connect(c, dropNotifications(&drops))
 			c.StartWith(store, core.Options{}, tasksTake(10*time.Millisecond))
 			time.Sleep(100 * time.Millisecond)
 			c.Start(core.Options{Queues: []string{"other"}}, nil)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 func TestLostRunKeepsItsOutput(t *testing.T) {
@@ -38,39 +38,34 @@ func TestLostRunKeepsItsOutput(t *testing.T) {
 	}
 }
 
-// An afterWrite store calls a function once, between the next write to job/job and its response.
-type afterWrite struct {
-	core.Store
-	then atomic.Pointer[func(*core.Result)]
-}
-
-func (s *afterWrite) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	a, err := s.Store.Apply(ctx, ops)
-	if err == nil && len(ops) > 0 && ops[0].Old.Key == "job/job" {
-		if then := s.then.Swap(nil); then != nil {
-			(*then)(&a.Results[0])
+// afterWrite calls then once after armed is set, between the next write to job/job and its response.
+func afterWrite(armed *atomic.Bool, then func(*core.Result)) faultstore.Rule {
+	return faultstore.Rule{Methods: faultstore.Apply, If: faultstore.HasOps, After: func(call *faultstore.Call) {
+		if call.Err == nil && call.Keys[0] == "job/job" && armed.Swap(false) {
+			then(&call.Results[0])
 		}
-	}
-	return a, err
+	}}
 }
 
 func TestNoOverlapWithoutARunningHandler(t *testing.T) {
 	for _, fault := range []string{"stall", "kill"} {
 		for _, policy := range []core.Recover{core.RecoverAbandon, core.RecoverRerun} {
 			clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
-				store := &afterWrite{Store: c.Store.Connect()}
+				var armed atomic.Bool
+				conn := c.Store.Connect()
+				store := faultstore.Wrap(conn, afterWrite(&armed, func(*core.Result) {
+					if fault == "kill" {
+						_ = conn.Close()
+					}
+					time.Sleep(2500 * time.Millisecond)
+				}))
 				c.StartWith(store, core.Options{Name: "first"}, nil)
 				c.Put(core.Job{
 					ID: "job", Handler: "work", Schedule: core.Every(time.Second), NotAfter: time.Now().Add(30 * time.Second),
 					Recover: policy, Misfire: core.Misfire{Mode: core.MisfireAll},
 				})
 				time.Sleep(3500 * time.Millisecond)
-				store.then.Store(new(func(*core.Result) { // the next write is a claim
-					if fault == "kill" {
-						_ = store.Close()
-					}
-					time.Sleep(2500 * time.Millisecond)
-				}))
+				armed.Store(true) // the next write is a claim
 				time.Sleep(time.Second)
 				c.Start(core.Options{Name: "second"}, nil)
 				time.Sleep(time.Minute)
@@ -86,8 +81,9 @@ func TestLostResponseDoesNotRepeatAManualRun(t *testing.T) {
 	for _, others := range []int{7, 8} {
 		clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 			c.Put(clustertest.Manual("job"))
-			store := &afterWrite{Store: c.Store.Connect()}
-			store.then.Store(new(func(r *core.Result) {
+			var armed atomic.Bool
+			armed.Store(true)
+			store := connect(c, afterWrite(&armed, func(r *core.Result) {
 				for range others {
 					c.RunNow("job")
 				}
@@ -104,32 +100,20 @@ func TestLostResponseDoesNotRepeatAManualRun(t *testing.T) {
 	}
 }
 
-// A partitionedStore drops all writes of records, from the first one after armed is set, for 40 seconds.
-type partitionedStore struct {
-	core.Store
-	armed atomic.Bool
-	until atomic.Int64
-}
-
-func (s *partitionedStore) down() bool { return time.Now().UnixNano() < s.until.Load() }
-
-func (s *partitionedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if len(ops) > 0 && s.armed.Swap(false) {
-		s.until.Store(time.Now().Add(40 * time.Second).UnixNano())
-	}
-	if len(ops) == 0 || !s.down() {
-		return s.Store.Apply(ctx, ops)
-	}
-	return core.Applied{Results: slices.Repeat([]core.Result{{Err: core.ErrUncertain}}, len(ops))}, nil
-}
-
 // The completion is sent several times and never arrives. The run then disappears from the record
 // because another pod recovers it, which must not be mistaken for the completion's arrival.
 func TestUncommittedOutcomeTriggersNothing(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
-		store := &partitionedStore{Store: c.Store.Connect()}
+		var armed atomic.Bool
+		var until atomic.Int64 // all writes are lost for 40 seconds from the first one after armed is set
+		store := connect(c, faultstore.Rule{Methods: faultstore.Apply, LoseRequest: true, If: func(call *faultstore.Call) bool {
+			if faultstore.HasOps(call) && armed.Swap(false) {
+				until.Store(time.Now().Add(40 * time.Second).UnixNano())
+			}
+			return faultstore.HasOps(call) && time.Now().UnixNano() < until.Load()
+		}})
 		c.StartWith(store, core.Options{Name: "partitioned"}, func(_ context.Context, run core.Run) error {
-			store.armed.Store(run.Job == "up")
+			armed.Store(run.Job == "up")
 			return nil
 		})
 		c.Put(clustertest.Manual("end"), clustertest.Manual("success"), core.Job{ID: "up", Handler: "work", Schedule: core.Manual(), OnEnd: []string{"end"}, OnSuccess: []string{"success"}})

@@ -15,21 +15,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
-
-// A rolledBackStore rejects some batches as if it had been rolled back.
-type rolledBackStore struct {
-	*memory.Store
-
-	refuse atomic.Int64 // number of batches to reject
-}
-
-func (s *rolledBackStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if s.refuse.Load() > 0 && s.refuse.Add(-1) >= 0 {
-		return core.Applied{}, fmt.Errorf("the store has gone back: %w", core.ErrEpoch)
-	}
-	return s.Store.Apply(ctx, ops)
-}
 
 // A pod receives a single response that indicates a rollback, followed by normal responses.
 func TestSingleStaleEpochResponse(t *testing.T) {
@@ -37,7 +24,12 @@ func TestSingleStaleEpochResponse(t *testing.T) {
 		t.Run(fmt.Sprint(refused), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				c := clustertest.New(t)
-				store := &rolledBackStore{Store: c.Store.Connect()}
+				var left atomic.Int64 // number of batches to reject
+				store := connect(c, faultstore.Rule{
+					Methods: faultstore.Apply,
+					If:      func(*faultstore.Call) bool { return left.Load() > 0 && left.Add(-1) >= 0 },
+					Refuse:  fmt.Errorf("the store has gone back: %w", core.ErrEpoch),
+				})
 				s, err := core.New(store, &core.Options{OnEvent: c.Note})
 				if err != nil {
 					t.Fatal(err)
@@ -49,13 +41,13 @@ func TestSingleStaleEpochResponse(t *testing.T) {
 				go func() { done <- s.Run(ctx) }()
 				c.Put(core.Job{ID: "a", Schedule: core.Every(time.Second), Handler: "work"})
 				time.Sleep(20 * time.Second)
-				store.refuse.Store(refused)
+				left.Store(refused)
 				before := runs.Load()
 				time.Sleep(4 * time.Second)
 				if got := runs.Load() - before; (got >= 3) == believed {
 					t.Errorf("in 4 s after %d refusals the job ran %d times", refused, got)
 				}
-				store.refuse.Store(0)
+				left.Store(0)
 				time.Sleep(20 * time.Second)
 				stop()
 				if err := <-done; err != nil {

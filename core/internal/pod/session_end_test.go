@@ -1,6 +1,7 @@
 package pod_test
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"testing"
@@ -8,36 +9,22 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
-	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
-// A slowSessionStore delays the responses to heartbeats, and the requests to end a session.
-type slowSessionStore struct{ core.Store }
+// slowSessions delays the responses to heartbeats, and the requests to end a session.
+var slowSessions = []faultstore.Rule{
+	{Methods: faultstore.RenewSession, ReplyDelay: sessionCallDelay, After: func(call *faultstore.Call) { call.Err = cmp.Or(call.Ctx.Err(), call.Err) }},
+	{Methods: faultstore.EndSession, Delay: sessionCallDelay, Before: func(call *faultstore.Call) { call.Err = call.Ctx.Err() }},
+}
 
 const sessionCallDelay = 900 * time.Millisecond
-
-func (s slowSessionStore) RenewSession(ctx context.Context, session core.Session) (core.Session, error) {
-	session, err := s.Store.RenewSession(ctx, session)
-	bubble.Sleep(sessionCallDelay)
-	if ctx.Err() != nil {
-		return core.Session{}, ctx.Err()
-	}
-	return session, err
-}
-
-func (s slowSessionStore) EndSession(ctx context.Context, id string, heartbeat uint64) error {
-	bubble.Sleep(sessionCallDelay)
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return s.Store.EndSession(ctx, id, heartbeat)
-}
 
 // A shutdown that interrupts a heartbeat needs three calls to end the session.
 func TestShutdownEndsTheSessionInASlowStore(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 		for lifetime := 3 * time.Second; lifetime < 5*time.Second; lifetime += 300 * time.Millisecond {
-			s, err := core.New(slowSessionStore{c.Store.Connect()}, &core.Options{Logger: slog.New(slog.DiscardHandler)})
+			s, err := core.New(connect(c, slowSessions...), &core.Options{Logger: slog.New(slog.DiscardHandler)})
 			c.Must(err)
 			ctx, stop := context.WithCancel(t.Context())
 			time.AfterFunc(lifetime, stop)

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // sessionRecord waits for a session's heartbeat and returns the session's record.
@@ -92,20 +92,6 @@ func TestRevokedSessionIsLearnedAtOnce(t *testing.T) {
 	})
 }
 
-// A noSessionsStore temporarily fails reads of the sessions.
-type noSessionsStore struct {
-	*memory.Store
-
-	now atomic.Bool
-}
-
-func (s *noSessionsStore) Sessions(ctx context.Context) ([]core.Session, error) {
-	if s.now.Load() {
-		return nil, errors.New("blind")
-	}
-	return s.Store.Sessions(ctx)
-}
-
 // A session that disappears may have been renewed until that moment, so its pod may trust it for
 // another TTL. A peer that missed those heartbeats must wait a full TTL from when it notices the
 // disappearance. It must record no outcome for the session's runs before then.
@@ -122,7 +108,8 @@ func TestMissingSessionExpiresAfterFullTTL(t *testing.T) {
 func vanish(t *testing.T, outage time.Duration) {
 	const ttl = 5 * time.Second
 	c := clustertest.New(t)
-	judge := &noSessionsStore{Store: c.Store.Connect()}
+	var blind atomic.Bool
+	judge := connect(c, refuse(faultstore.Sessions, &blind))
 	s, err := core.New(judge, &core.Options{Name: "judge", SessionTTL: ttl, OnEvent: c.Note})
 	if err != nil {
 		t.Fatal(err)
@@ -146,12 +133,12 @@ func vanish(t *testing.T, outage time.Duration) {
 		}
 	})
 	clustertest.AdvanceTime(3*time.Second + time.Millisecond) // just after a heartbeat
-	judge.now.Store(outage > 0)
+	blind.Store(outage > 0)
 	clustertest.AdvanceTime(outage)
 	still()
 	revoke(t, c.Store, core.SessionPrefix+"peer")
 	gone := time.Now()
-	judge.now.Store(false)
+	blind.Store(false)
 	declaredDead := func() bool {
 		return c.Saw(core.EventPod, func(e core.Event) bool { return e.Session == "peer" })
 	}
@@ -165,28 +152,17 @@ func vanish(t *testing.T, outage time.Duration) {
 	c.Running.Wait()
 }
 
-// A slowClockStore fails the first request for its time and delays the second.
-type slowClockStore struct {
-	*memory.Store
-
-	asked atomic.Bool
-}
-
-func (s *slowClockStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if len(ops) == 0 {
-		if !s.asked.Swap(true) {
-			return core.Applied{}, errors.New("not yet")
-		}
-		clustertest.AdvanceTime(300 * time.Millisecond)
-	}
-	return s.Store.Apply(ctx, ops)
-}
-
 // A session can be used as soon as its EventSession is emitted.
 func TestSessionIsUsableOnceReported(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
-		s, err := core.New(&slowClockStore{Store: c.Store.Connect()}, &core.Options{OnEvent: c.Note})
+		// The first request for the store's time fails, and the later ones are slow.
+		var asked atomic.Bool
+		isProbe := func(call *faultstore.Call) bool { return !faultstore.HasOps(call) }
+		store := connect(c,
+			faultstore.Rule{Methods: faultstore.Apply, If: func(call *faultstore.Call) bool { return isProbe(call) && !asked.Swap(true) }, Refuse: errUnreachable},
+			faultstore.Rule{Methods: faultstore.Apply, If: isProbe, Delay: 300 * time.Millisecond})
+		s, err := core.New(store, &core.Options{OnEvent: c.Note})
 		if err != nil {
 			t.Fatal(err)
 		}

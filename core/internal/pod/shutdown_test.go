@@ -7,21 +7,17 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
-// A slowHeartbeatStore applies each heartbeat at once, and delays the response.
-type slowHeartbeatStore struct{ core.Store }
-
-func (s slowHeartbeatStore) RenewSession(ctx context.Context, session core.Session) (core.Session, error) {
-	renewed, err := s.Store.RenewSession(ctx, session)
-	select {
-	case <-ctx.Done():
-		return core.Session{}, core.ErrUncertain
-	case <-time.After(900 * time.Millisecond):
-		return renewed, err
+// slowHeartbeats applies each heartbeat at once, and delays the response.
+var slowHeartbeats = faultstore.Rule{Methods: faultstore.RenewSession, After: func(call *faultstore.Call) {
+	if clock.Sleep(call.Ctx, 900*time.Millisecond); call.Ctx.Err() != nil {
+		call.Err = core.ErrUncertain
 	}
-}
+}}
 
 // TestShutdownDuringHeartbeatEndsTheSession stops a pod at several offsets from its heartbeats.
 func TestShutdownDuringHeartbeatEndsTheSession(t *testing.T) {
@@ -29,7 +25,7 @@ func TestShutdownDuringHeartbeatEndsTheSession(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			store := memory.New()
 			defer store.Close()
-			s, err := core.New(slowHeartbeatStore{store}, &core.Options{OnEvent: func(core.Event) {}})
+			s, err := core.New(faultstore.Wrap(store, slowHeartbeats), &core.Options{OnEvent: func(core.Event) {}})
 			if err != nil {
 				t.Fatal(err)
 			}
