@@ -73,7 +73,7 @@ func withCluster(t *testing.T, pods int, test func(*testing.T, *cluster)) {
 	})
 }
 
-func (c *cluster) connect() *conn { return &conn{Store: c.store, total: &c.traffic} }
+func (c *cluster) connect() *conn { return newConn(c.store, &c.traffic) }
 
 func (c *cluster) scheduler(store core.Store, name string) *core.Scheduler {
 	s, err := core.New(store, &core.Options{Name: name, Concurrency: workers, SessionTTL: sessionTTL, Logger: slog.New(slog.DiscardHandler)})

@@ -1,13 +1,13 @@
 package fleet
 
 import (
-	"context"
 	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 const (
@@ -38,100 +38,51 @@ type conn struct {
 	renewedAt atomic.Int64 // Unix time of the latest heartbeat, in nanoseconds
 }
 
-func (c *conn) call() error {
+// newConn connects to a store. It hides the optional interfaces, so that the measured costs also
+// hold for a store without them.
+func newConn(store core.Store, total *traffic) *conn {
+	c := &conn{total: total}
+	c.Store = faultstore.Wrap(struct{ core.Store }{store},
+		faultstore.Rule{Methods: faultstore.Requests &^ faultstore.Log, Before: c.send, After: c.countReply},
+		faultstore.Rule{Methods: faultstore.Apply, While: &c.noRoster, If: writesRoster, Refuse: core.ErrFull},
+		faultstore.Rule{Methods: faultstore.Apply, If: writesRoster, After: c.countRoster},
+		faultstore.Rule{Methods: faultstore.Sessions, Count: &total.listings},
+		faultstore.Rule{Methods: faultstore.RenewSession, Before: func(*faultstore.Call) { c.renewedAt.Store(time.Now().UnixNano()) }},
+		faultstore.Rule{Methods: faultstore.Notify, If: func(*faultstore.Call) bool { return c.cut.Load() || c.deaf.Load() }, LoseRequest: true},
+		faultstore.Rule{Methods: faultstore.Notify, Before: func(call *faultstore.Call) { c.receive(len(call.Change.Key) + len(call.Change.Queue)) }})
+	return c
+}
+
+func writesRoster(call *faultstore.Call) bool { return len(call.Keys) == 1 && call.Keys[0] == "roster" }
+
+func (c *conn) send(call *faultstore.Call) {
 	bubble.Sleep(roundTrip + time.Duration(c.total.delay.Load()))
 	bubble.Sleep(time.Until(time.Unix(0, c.total.frozenUntil.Load())))
 	if c.cut.Load() {
-		return errCut
+		call.Err = errCut
+		return
 	}
 	c.total.calls.Add(1)
 	c.receive(0)
-	return nil
 }
 
 func (c *conn) receive(bytes int) { c.total.bytes.Add(int64(headerBytes + bytes)) }
 
-func read[Q any](ctx context.Context, c *conn, q Q, query func(context.Context, Q) ([]core.Record, error)) ([]core.Record, error) {
-	if err := c.call(); err != nil {
-		return nil, err
+func (c *conn) countReply(call *faultstore.Call) {
+	for _, r := range call.Records {
+		c.receive(len(r.Key) + len(r.Spec) + len(r.State))
 	}
-	recs, err := query(ctx, q)
-	for i := range recs {
-		c.receive(len(recs[i].Key) + len(recs[i].Spec) + len(recs[i].State))
+	for _, r := range call.Results {
+		c.receive(len(r.Current.State))
 	}
-	return recs, err
+	for _, s := range call.Sessions {
+		c.receive(len(s.ID) + len(s.Pod) + len(s.Info))
+	}
 }
 
-func (c *conn) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	return read(ctx, c, q, c.Store.Get)
-}
-
-func (c *conn) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	return read(ctx, c, q, c.Store.Due)
-}
-
-func (c *conn) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
-	return read(ctx, c, q, c.Store.List)
-}
-
-func (c *conn) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if err := c.call(); err != nil {
-		return core.Applied{}, err
+func (c *conn) countRoster(call *faultstore.Call) {
+	if call.Err == nil && call.Results[0].Err == nil {
+		c.total.author.Store(c)
+		c.total.rosters.Add(1)
 	}
-	roster := len(ops) == 1 && ops[0].Old.Key == "roster"
-	if roster && c.noRoster.Load() {
-		return core.Applied{}, core.ErrFull
-	}
-	applied, err := c.Store.Apply(ctx, ops)
-	for i := range applied.Results {
-		c.receive(len(applied.Results[i].Current.State))
-		if roster && applied.Results[i].Err == nil {
-			c.total.author.Store(c)
-			c.total.rosters.Add(1)
-		}
-	}
-	return applied, err
-}
-
-func (c *conn) Watch(ctx context.Context, fn func(core.Change)) error {
-	return c.Store.Watch(ctx, func(change core.Change) {
-		if !c.cut.Load() && !c.deaf.Load() {
-			c.receive(len(change.Key) + len(change.Queue))
-			fn(change)
-		}
-	})
-}
-
-func (c *conn) OpenSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if err := c.call(); err != nil {
-		return core.Session{}, err
-	}
-	return c.Store.OpenSession(ctx, s)
-}
-
-func (c *conn) RenewSession(ctx context.Context, s core.Session) (core.Session, error) {
-	if err := c.call(); err != nil {
-		return core.Session{}, err
-	}
-	c.renewedAt.Store(time.Now().UnixNano())
-	return c.Store.RenewSession(ctx, s)
-}
-
-func (c *conn) EndSession(ctx context.Context, id string, heartbeat uint64) error {
-	if err := c.call(); err != nil {
-		return err
-	}
-	return c.Store.EndSession(ctx, id, heartbeat)
-}
-
-func (c *conn) Sessions(ctx context.Context) ([]core.Session, error) {
-	if err := c.call(); err != nil {
-		return nil, err
-	}
-	c.total.listings.Add(1)
-	all, err := c.Store.Sessions(ctx)
-	for i := range all {
-		c.receive(len(all[i].ID) + len(all[i].Pod) + len(all[i].Info))
-	}
-	return all, err
 }
