@@ -9,14 +9,19 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/testutil/partition"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // startPartitionedPod starts a pod that is partitioned during its first run. That run's handler returns
-// result, and later runs succeed.
-func (f *virtualFleet) startPartitionedPod(result error) *partition.Store {
+// result, and later runs succeed. The returned switch controls the partition.
+func (f *virtualFleet) startPartitionedPod(result error) *atomic.Bool {
 	f.t.Helper()
-	store := &partition.Store{Store: f.store.Connect()}
+	down := new(atomic.Bool)
+	store := faultstore.Wrap(f.store.Connect(), faultstore.Rule{
+		Methods: faultstore.Apply | faultstore.OpenSession | faultstore.RenewSession,
+		While:   down,
+		Refuse:  errors.New("no route to host"),
+	})
 	pod, err := core.New(store, &core.Options{Name: "first", OnEvent: func(core.Event) {}})
 	if err != nil {
 		f.t.Fatal(err)
@@ -26,18 +31,18 @@ func (f *virtualFleet) startPartitionedPod(result error) *partition.Store {
 		if hasRun.Swap(true) {
 			return nil
 		}
-		store.Down.Store(true)
+		down.Store(true)
 		return result
 	})
 	done := make(chan error, 1)
 	go func() { done <- pod.Run(f.t.Context()) }()
 	f.t.Cleanup(func() {
-		store.Down.Store(false)
+		down.Store(false)
 		if err := <-done; err != nil {
 			f.t.Error(err)
 		}
 	})
-	return store
+	return down
 }
 
 // A run is listed as lost until its pod reports a result, also after it has left the job's history.
@@ -61,7 +66,7 @@ func TestLateResultReplacesTheLostIncident(t *testing.T) {
 						time.Sleep(5 * time.Second)
 					}
 				}
-				store := f.startPartitionedPod(c.result)
+				down := f.startPartitionedPod(c.result)
 				f.run(0, "job add a --handler work --at "+fire+" --keep 2")
 				time.Sleep(10 * time.Second)
 				_, stop := clitest.StartPod(f.t, f.store, "second", noWork)
@@ -69,7 +74,7 @@ func TestLateResultReplacesTheLostIncident(t *testing.T) {
 				time.Sleep(time.Minute)
 				f.run(0, "runs --failed", "lost")
 
-				store.Down.Store(!c.reconnects)
+				down.Store(!c.reconnects)
 				time.Sleep(time.Minute)
 				f.run(0, "runs", c.want...)
 				f.run(0, "runs --failed", c.want...)

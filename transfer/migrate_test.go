@@ -12,7 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/testutil/partition"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 	"github.com/belfry-io/belfry/transfer"
 )
 
@@ -229,7 +229,8 @@ func TestRunOfAMovedJobEndsWithItsPod(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				a, b := newSite(t, core.Options{}), newSite(t, core.Options{}).start()
-				store, done := &partition.Store{Store: a.store.Connect()}, make(chan struct{})
+				var down atomic.Bool
+				store, done := faultstore.Wrap(a.store.Connect(), partition(&down)), make(chan struct{})
 				var ended, refused atomic.Bool
 				pod, err := core.New(store, &core.Options{Drain: time.Second, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e core.Event) {
 					refused.CompareAndSwap(false, e.Kind == core.EventRefused)
@@ -246,9 +247,9 @@ func TestRunOfAMovedJobEndsWithItsPod(t *testing.T) {
 				a.Scheduler = pod
 				a.start().put(job("long", core.At(time.Now().Add(time.Second)), ""))
 				time.Sleep(2 * time.Second)
-				store.Down.Store(true)
+				down.Store(true)
 				must(t, a.migrateFromDeadPods(b))
-				store.Down.Store(false)
+				down.Store(false)
 				if time.Sleep(time.Minute); ended.Load() {
 					t.Error("the run did not survive the partition")
 				}

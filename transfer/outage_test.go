@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/testutil/partition"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 	"github.com/belfry-io/belfry/transfer"
 )
 
@@ -22,23 +22,15 @@ import (
 type outage struct {
 	t         *testing.T
 	pods      [2]*site
-	routes    [2]*partition.Store
+	routeDown [2]atomic.Bool
 	shardDown atomic.Bool // the pods can send heartbeats, but cannot write records
 	standby   *site
 	task      string
 }
 
-type shardedStore struct {
-	core.Store
-
-	down *atomic.Bool
-}
-
-func (s shardedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if s.down.Load() {
-		return core.Applied{}, errors.New("the shard is down")
-	}
-	return s.Store.Apply(ctx, ops)
+// partition fails all writes and heartbeats while down is set. Reads still succeed.
+func partition(down *atomic.Bool) faultstore.Rule {
+	return faultstore.Rule{Methods: faultstore.Apply | faultstore.OpenSession | faultstore.RenewSession, While: down, Refuse: errors.New("no route to host")}
 }
 
 // A leasedStore stops listing an open session once it has expired, as etcd does.
@@ -58,8 +50,9 @@ func newOutage(t *testing.T, queueOfSecondPod string) *outage {
 	o := &outage{t: t, standby: newSite(t, core.Options{Standby: true}).start()}
 	store := memory.New()
 	for i, queue := range []string{core.DefaultQueue, queueOfSecondPod} {
-		o.routes[i] = &partition.Store{Store: shardedStore{store.Connect(), &o.shardDown}}
-		o.pods[i] = newSiteBehind(t, store, o.routes[i], core.Options{Name: fmt.Sprint("old-", i), Queues: []string{queue}, SessionTTL: 5 * time.Second})
+		route := faultstore.Wrap(store.Connect(), partition(&o.routeDown[i]),
+			faultstore.Rule{Methods: faultstore.Apply, While: &o.shardDown, Refuse: errors.New("the shard is down")})
+		o.pods[i] = newSiteBehind(t, store, route, core.Options{Name: fmt.Sprint("old-", i), Queues: []string{queue}, SessionTTL: 5 * time.Second})
 	}
 	task, err := o.pods[0].start().Enqueue(t.Context(), core.Task{Handler: "work", Labels: map[string]string{"does": "slow"}})
 	must(t, err)
@@ -71,9 +64,9 @@ func newOutage(t *testing.T, queueOfSecondPod string) *outage {
 
 // cutOff takes all routes down after the given delay, and restores them one after the other.
 func (o *outage) cutOff(delay, length time.Duration) {
-	for i, route := range o.routes {
-		time.AfterFunc(delay, func() { route.Down.Store(true) })
-		time.AfterFunc(delay+length-time.Duration(i)*time.Second, func() { route.Down.Store(false) })
+	for i := range o.routeDown {
+		time.AfterFunc(delay, func() { o.routeDown[i].Store(true) })
+		time.AfterFunc(delay+length-time.Duration(i)*time.Second, func() { o.routeDown[i].Store(false) })
 	}
 }
 
@@ -99,7 +92,7 @@ func TestOutageOfAllPodsRepeatsNothing(t *testing.T) {
 
 				var source core.Store = o.pods[0].store
 				if seed%2 == 1 {
-					source = leasedStore{source, &o.routes[1].Down}
+					source = leasedStore{source, &o.routeDown[1]}
 				}
 				var reports []bool
 				_, err := transfer.Migrate(t.Context(), source, o.standby.store, core.MigrateOptions{
@@ -131,7 +124,7 @@ func TestReconnectedPodKeepsItsRunInAMigration(t *testing.T) {
 func TestMigrationRecoversTheRunOfOneSilentPod(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		o := newOutage(t, "other")
-		o.routes[0].Down.Store(true)
+		o.routeDown[0].Store(true)
 		must(t, o.pods[0].migrateTo(o.standby))
 		o.wantStarts(2)
 	})
