@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 func TestEventsCarryTheHandlersError(t *testing.T) {
@@ -51,23 +52,6 @@ func TestEventOfADiscardedTaskNamesItsHandler(t *testing.T) {
 	})
 }
 
-// A replyDropper commits the next write of a job but loses the response, if drop is set.
-type replyDropper struct {
-	core.Store
-
-	drop atomic.Bool
-}
-
-func (s *replyDropper) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	applied, err := s.Store.Apply(ctx, ops)
-	if len(ops) > 0 && strings.HasPrefix(ops[0].Old.Key, "job/") && s.drop.Swap(false) {
-		for i := range applied.Results {
-			applied.Results[i] = core.Result{Err: core.ErrUncertain}
-		}
-	}
-	return applied, err
-}
-
 func TestCallsReportEachOutcomeOnce(t *testing.T) {
 	t.Parallel()
 	type call func(s *core.Scheduler, ctx context.Context, id string) error
@@ -96,14 +80,17 @@ func TestCallsReportEachOutcomeOnce(t *testing.T) {
 			t.Run(fmt.Sprint(name, "/lost reply=", lostReply), func(t *testing.T) {
 				t.Parallel()
 				clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-					store := &replyDropper{Store: c.Store}
+					var drop atomic.Bool // loses the response to the next write of a job
+					store := faultstore.Wrap(c.Store, faultstore.Rule{Methods: faultstore.Apply, LoseReply: true, If: func(call *faultstore.Call) bool {
+						return faultstore.HasOps(call) && isJobKey(call.Keys[0]) && drop.Swap(false)
+					}})
 					s, err := core.New(store, &core.Options{OnEvent: c.Note})
 					c.Must(err)
 					due := c.Enqueue(core.Task{Deadline: time.Now().Add(time.Minute)})
 					scheduled := c.Enqueue(core.Task{At: time.Now().Add(time.Minute), Deadline: time.Now().Add(2 * time.Minute)})
 					time.Sleep(time.Second)
 					for _, id := range []string{due.Job, scheduled.Job} {
-						store.drop.Store(lostReply)
+						drop.Store(lostReply)
 						c.Must(test.call(s, t.Context(), id))
 						matches := func(e core.Event) bool {
 							return e.Trigger.Job == id && e.Handler == "work" && e.Outcome.Kind == test.kind && errors.Is(e.Err, test.err)

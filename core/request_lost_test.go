@@ -148,21 +148,10 @@ func loseFirstResponse(store core.Store, meanwhile func()) core.Store {
 	}})
 }
 
-// A slowReadStore delays the first read of a key for which isSlow returns true.
-type slowReadStore struct {
-	core.Store
-
-	isSlow  func(key string) bool
-	delay   time.Duration
-	stalled bool
-}
-
-func (s *slowReadStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if !s.stalled && s.isSlow(q.Keys[0]) {
-		s.stalled = true
-		<-time.After(s.delay)
-	}
-	return s.Store.Get(ctx, q)
+// stallFirstRead delays the first read of a key for which isSlow returns true, and sets stalled.
+func stallFirstRead(store core.Store, isSlow func(key string) bool, delay time.Duration, stalled *atomic.Bool) core.Store {
+	isFirst := func(call *faultstore.Call) bool { return isSlow(call.Keys[0]) && !stalled.Swap(true) }
+	return faultstore.Wrap(store, faultstore.Rule{Methods: faultstore.Get, If: isFirst, Delay: delay})
 }
 
 // A client checks for a migration before it resends a task. If the task expires during that check, the
@@ -175,14 +164,14 @@ func TestStalledMigrationCheckDoesNotRepeatATask(t *testing.T) {
 			<-time.After(10 * time.Second) // the client's cached settings expire
 		})
 		isCheck := func(key string) bool { return lost && !isJobKey(key) }
-		store := &slowReadStore{Store: lossy, isSlow: isCheck, delay: 10 * time.Minute}
-		s, err := core.New(store, nil)
+		var stalled atomic.Bool
+		s, err := core.New(stallFirstRead(lossy, isCheck, 10*time.Minute, &stalled), nil)
 		c.Must(err)
 
 		_, err = clustertest.Work.Enqueue(t.Context(), s, 1, core.Task{Retention: time.Minute})
 		time.Sleep(time.Minute)
-		if !store.stalled || !errors.Is(err, core.ErrUncertain) || len(c.Ran("")) != 1 {
-			t.Errorf("the task ran %d times; the check stalled: %v; the client got %v", len(c.Ran("")), store.stalled, err)
+		if !stalled.Load() || !errors.Is(err, core.ErrUncertain) || len(c.Ran("")) != 1 {
+			t.Errorf("the task ran %d times; the check stalled: %v; the client got %v", len(c.Ran("")), stalled.Load(), err)
 		}
 	})
 }
@@ -420,7 +409,7 @@ func TestLostDeletionSparesANewerTask(t *testing.T) {
 func TestStallBeforeALostWriteDoesNotReviveAJob(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		lossy := loseFirstResponse(c.Store.Connect(), func() { c.Must(c.Client().Delete(t.Context(), "a")) })
-		s, err := core.New(&slowReadStore{Store: lossy, isSlow: isJobKey, delay: 11 * time.Minute}, nil)
+		s, err := core.New(stallFirstRead(lossy, isJobKey, 11*time.Minute, new(atomic.Bool)), nil)
 		c.Must(err)
 
 		err = s.Put(t.Context(), core.Job{ID: "a", Handler: "work", Schedule: core.Every(time.Hour)})

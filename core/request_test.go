@@ -4,39 +4,30 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
-// A failingStore applies the first write and loses its response. After that, every read fails. If
+// failingStore applies the first write and loses its response. After that, every read fails. If
 // refusal is set, the store also rejects the later writes with that error.
-type failingStore struct {
-	core.Store
-
-	refusal error
-	lost    bool
-}
-
-func (s *failingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	a, err := s.Store.Apply(ctx, ops)
-	for i := range a.Results {
-		if !s.lost {
-			a.Results[i], s.lost = core.Result{Err: core.ErrUncertain}, true
-		} else if s.refusal != nil {
-			a.Results[i] = core.Result{Err: s.refusal}
-		}
-	}
-	return a, err
-}
-
-func (s *failingStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if s.lost {
-		return nil, io.EOF
-	}
-	return s.Store.Get(ctx, q)
+func failingStore(store core.Store, refusal error) core.Store {
+	var lost atomic.Bool
+	return faultstore.Wrap(store,
+		faultstore.Rule{Methods: faultstore.Get, While: &lost, Refuse: io.EOF},
+		faultstore.Rule{Methods: faultstore.Apply, After: func(call *faultstore.Call) {
+			for i := range call.Results {
+				if !lost.Swap(true) {
+					call.Results[i] = core.Result{Err: core.ErrUncertain}
+				} else if refusal != nil {
+					call.Results[i] = core.Result{Err: refusal}
+				}
+			}
+		}})
 }
 
 // TestAppliedRequestIsNotReportedAsFailed checks that a caller is told when a retry could repeat a run.
@@ -57,7 +48,7 @@ func TestAppliedRequestIsNotReportedAsFailed(t *testing.T) {
 				c.Must(newSyncer(c, c.Store.Connect()).Put(t.Context(), clustertest.Manual("a")))
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 				defer cancel()
-				err := request(ctx, newSyncer(c, &failingStore{Store: c.Store.Connect(), refusal: refusal}))
+				err := request(ctx, newSyncer(c, failingStore(c.Store.Connect(), refusal)))
 				time.Sleep(10 * time.Second)
 				if ran := len(c.Ran("")); ran != 1 || !errors.Is(err, core.ErrUncertain) {
 					t.Errorf("%s with the refusal %v ran %d times and returned: %v", name, refusal, ran, err)

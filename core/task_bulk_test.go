@@ -190,7 +190,7 @@ func TestHeavy_BulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
 				})
 				time.Sleep(time.Second)
 
-				client, err := core.New(delayedStore{c.Store.Connect()}, nil)
+				client, err := core.New(delayedStore(c.Store.Connect()), nil)
 				c.Must(err)
 				change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Handler: "work"}}
 				for first := true; first || change.After != ""; first = false {

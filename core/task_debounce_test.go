@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // enqueueDebounced enqueues the task "doc" with a delay of one second.
@@ -127,24 +128,17 @@ func TestDebouncedTaskKeepsItsPlaceInABacklog(t *testing.T) {
 	})
 }
 
-// A delayedStore adds a round trip to the calls that a claim needs.
-type delayedStore struct{ core.Store }
-
-func (s delayedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	clock.Sleep(ctx, 4*time.Millisecond)
-	return s.Store.Apply(ctx, ops)
-}
-
-func (s delayedStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	clock.Sleep(ctx, 4*time.Millisecond)
-	return s.Store.Get(ctx, q)
+// delayedStore adds a round trip to the calls that a claim needs.
+func delayedStore(store core.Store) core.Store {
+	travel := func(call *faultstore.Call) { clock.Sleep(call.Ctx, 4*time.Millisecond) }
+	return faultstore.Wrap(store, faultstore.Rule{Methods: faultstore.Apply | faultstore.Get, Before: travel})
 }
 
 // The clients are faster than the pod, so they would win every compare-and-set.
 func TestHeavy_ConstantRequestsDoNotStarveADebouncedTask(t *testing.T) {
 	t.Parallel()
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-		c.StartWith(delayedStore{c.Store.Connect()}, core.Options{}, nil)
+		c.StartWith(delayedStore(c.Store.Connect()), core.Options{}, nil)
 		time.Sleep(time.Second)
 		client := c.Client()
 		task := core.Task{ID: "doc", Debounce: 100 * time.Millisecond, MaxDelay: 200 * time.Millisecond}
@@ -250,7 +244,7 @@ func TestExportKeepsTheRunThatFollowsARunningAttempt(t *testing.T) {
 func TestDebouncedCallsForOneIDShareTheirWrites(t *testing.T) {
 	t.Parallel()
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
-		client, err := core.New(delayedStore{c.Store.Connect()}, nil)
+		client, err := core.New(delayedStore(c.Store.Connect()), nil)
 		c.Must(err)
 		const calls = 2000
 		var callers sync.WaitGroup
@@ -281,32 +275,10 @@ func TestDebouncedCallsForOneIDShareTheirWrites(t *testing.T) {
 	})
 }
 
-// A roundTripStore adds a round trip of the given length to the calls that a task needs.
-type roundTripStore struct {
-	core.Store
-
-	roundTrip time.Duration
-}
-
-// travel waits for the request to arrive, and returns a function that waits for the response.
-func (s roundTripStore) travel(ctx context.Context) func() {
-	clock.Sleep(ctx, s.roundTrip/2)
-	return func() { clock.Sleep(ctx, s.roundTrip/2) }
-}
-
-func (s roundTripStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	defer s.travel(ctx)()
-	return s.Store.Apply(ctx, ops)
-}
-
-func (s roundTripStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	defer s.travel(ctx)()
-	return s.Store.Get(ctx, q)
-}
-
-func (s roundTripStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	defer s.travel(ctx)()
-	return s.Store.Due(ctx, q)
+// roundTripStore adds a round trip of the given length to the calls that a task needs.
+func roundTripStore(store core.Store, roundTrip time.Duration) core.Store {
+	travel := func(call *faultstore.Call) { clock.Sleep(call.Ctx, roundTrip/2) }
+	return faultstore.Wrap(store, faultstore.Rule{Methods: faultstore.Apply | faultstore.Get | faultstore.Due, Before: travel, After: travel})
 }
 
 func TestHeavy_ConstantRequestsDoNotBlockAGroupAtAnyLatency(t *testing.T) {
@@ -321,7 +293,7 @@ func TestHeavy_ConstantRequestsDoNotBlockAGroupAtAnyLatency(t *testing.T) {
 
 func debounceConstantly(t *testing.T, c *clustertest.Cluster, roundTrip time.Duration) {
 	t.Helper()
-	c.StartWith(roundTripStore{c.Store.Connect(), roundTrip}, core.Options{}, nil)
+	c.StartWith(roundTripStore(c.Store.Connect(), roundTrip), core.Options{}, nil)
 	clock.Sleep(t.Context(), 5*time.Second)
 	task := core.Task{Handler: "work", ID: "doc", Group: "g", Debounce: 500 * time.Millisecond, MaxDelay: time.Second}
 	const wantRuns = 20
@@ -329,7 +301,7 @@ func debounceConstantly(t *testing.T, c *clustertest.Cluster, roundTrip time.Dur
 	end := time.Now().Add(wantRuns * cycle)
 	var callers sync.WaitGroup
 	for range 4 {
-		client := clientOf(c, roundTripStore{c.Store.Connect(), roundTrip})
+		client := clientOf(c, roundTripStore(c.Store.Connect(), roundTrip))
 		callers.Go(func() {
 			calls := 0
 			for ; time.Now().Before(end); calls++ {

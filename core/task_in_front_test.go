@@ -1,7 +1,6 @@
 package core_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,20 +9,8 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
-
-// An entryCountingStore counts the entries that are read from the due index.
-type entryCountingStore struct {
-	core.Store
-
-	entries int
-}
-
-func (s *entryCountingStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	recs, err := s.Store.Due(ctx, q)
-	s.entries += len(recs)
-	return recs, err
-}
 
 func TestTaskInFrontReadsOnlyTheStartOfABacklog(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
@@ -32,10 +19,12 @@ func TestTaskInFrontReadsOnlyTheStartOfABacklog(t *testing.T) {
 			enqueueFrom(c, client, orderedTask(fmt.Sprintf("%04d", i)))
 			time.Sleep(10 * time.Microsecond)
 		}
-		store := &entryCountingStore{Store: c.Store.Connect()}
+		entries := 0
+		count := faultstore.Rule{Methods: faultstore.Due, After: func(call *faultstore.Call) { entries += len(call.Records) }}
+		store := faultstore.Wrap(struct{ core.Store }{c.Store.Connect()}, count) // without a fast count
 		front, err := clientOf(c, store).TaskInFront(t.Context(), "work~0001")
-		if front != "work~3000" || err != nil || store.entries > 2000 {
-			t.Errorf("got %q, %v after reading %d entries", front, err, store.entries)
+		if front != "work~3000" || err != nil || entries > 2000 {
+			t.Errorf("got %q, %v after reading %d entries", front, err, entries)
 		}
 	})
 }

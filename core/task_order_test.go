@@ -194,7 +194,7 @@ func TestTicketCostsAtMostTwoWritesUnderContention(t *testing.T) {
 		}
 		var callers sync.WaitGroup
 		for i := range 8 {
-			store := &ticketStore{Store: delayedStore{c.Store.Connect()}, ahead: time.Duration(i) * time.Second}
+			store := &ticketStore{Store: delayedStore(c.Store.Connect()), ahead: time.Duration(i) * time.Second}
 			client := clientOf(c, store)
 			callers.Go(func() {
 				for range 50 {
@@ -219,7 +219,7 @@ func TestTicketIsSharedByARoundOfEnqueueAll(t *testing.T) {
 		for i := range round {
 			round[i] = core.Task{Handler: "work", Group: fmt.Sprint("g", i), Ordered: true}
 		}
-		store := &ticketStore{Store: delayedStore{c.Store.Connect()}}
+		store := &ticketStore{Store: delayedStore(c.Store.Connect())}
 		_, err := clientOf(c, store).EnqueueAll(t.Context(), slices.Repeat(round, 3))
 		if writes := store.writes.Load(); err != nil || writes != 3 {
 			t.Errorf("three rounds took %d tickets: %v", writes, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // hasRecord reports whether the store has a record for the job.
@@ -223,22 +224,10 @@ func TestFailedTasksAreListedRetriedAndExpire(t *testing.T) {
 	})
 }
 
-// A meteredStore counts the records that reads return.
-type meteredStore struct {
-	core.Store
-
-	records atomic.Int64
-}
-
-func (s *meteredStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	s.records.Add(int64(len(q.Keys)))
-	return s.Store.Get(ctx, q)
-}
-
-func (s *meteredStore) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
-	recs, err := s.Store.List(ctx, q)
-	s.records.Add(int64(len(recs)))
-	return recs, err
+// countRecords counts the records that Get and List return.
+func countRecords(store core.Store, records *atomic.Int64) core.Store {
+	count := func(call *faultstore.Call) { records.Add(int64(len(call.Records))) }
+	return faultstore.Wrap(store, faultstore.Rule{Methods: faultstore.Get | faultstore.List, After: count})
 }
 
 func TestReadsDoNotGrowWithTasks(t *testing.T) {
@@ -258,21 +247,22 @@ func TestReadsDoNotGrowWithTasks(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(time.Second)
-		store := &meteredStore{Store: c.Store.Connect()}
+		var records atomic.Int64
+		store := countRecords(c.Store.Connect(), &records)
 		metered, err := core.New(store, nil)
 		c.Must(err)
 		js, err := metered.Job(ctx, "report")
-		if c.Must(err); store.records.Load() > 150 || len(js.Recent) != 20 || js.Recent[0].Trigger != last {
-			t.Errorf("read %d records for %d outcomes", store.records.Load(), len(js.Recent))
+		if c.Must(err); records.Load() > 150 || len(js.Recent) != 20 || js.Recent[0].Trigger != last {
+			t.Errorf("read %d records for %d outcomes", records.Load(), len(js.Recent))
 		}
-		store.records.Store(0)
+		records.Store(0)
 		var listed []string
 		for js, err := range metered.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
 			c.Must(err)
 			listed = append(listed, js.ID)
 		}
-		if fmt.Sprint(listed) != fmt.Sprint(ids) || store.records.Load() > 3*200 {
-			t.Errorf("read %d records to list %q", store.records.Load(), listed)
+		if fmt.Sprint(listed) != fmt.Sprint(ids) || records.Load() > 3*200 {
+			t.Errorf("read %d records to list %q", records.Load(), listed)
 		}
 	})
 }

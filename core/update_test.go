@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // A replyLoser applies every write, but loses the next reply to a write of a key with the prefix.
@@ -75,28 +75,19 @@ func TestLostReplyKeepsTheAuditEntry(t *testing.T) {
 	})
 }
 
-// A closingStore stalls after a write of a key with the prefix, and then fails one read of the
+// closingStore stalls after a write of a key with the prefix, and then fails one read of the
 // metadata.
-type closingStore struct {
-	core.Store
-	prefix string
-	closed atomic.Bool
-}
-
-func (s *closingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	applied, err := s.Store.Apply(ctx, ops)
-	if len(ops) == 1 && strings.HasPrefix(ops[0].Old.Key, s.prefix) {
-		<-time.After(storeio.MoveSettle)
-		s.closed.Store(true)
+func closingStore(store core.Store, prefix string) core.Store {
+	var closed atomic.Bool
+	writesKey := func(call *faultstore.Call) bool {
+		return len(call.Keys) == 1 && strings.HasPrefix(call.Keys[0], prefix)
 	}
-	return applied, err
-}
-
-func (s *closingStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	if slices.Contains(q.Keys, keyspace.MetaKey) && s.closed.Swap(false) {
-		return nil, core.ErrClosed
+	readsMeta := func(call *faultstore.Call) bool {
+		return slices.Contains(call.Keys, keyspace.MetaKey) && closed.Swap(false)
 	}
-	return s.Store.Get(ctx, q)
+	return faultstore.Wrap(store,
+		faultstore.Rule{Methods: faultstore.Apply, If: writesKey, ReplyDelay: storeio.MoveSettle, After: func(*faultstore.Call) { closed.Store(true) }},
+		faultstore.Rule{Methods: faultstore.Get, If: readsMeta, Refuse: core.ErrClosed})
 }
 
 // TestUnconfirmedCreationIsAudited fails the migration check that follows the creation of a record.
@@ -116,7 +107,7 @@ func TestUnconfirmedCreationIsAudited(t *testing.T) {
 		},
 	} {
 		clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
-			s, err := core.New(&closingStore{Store: c.Store, prefix: kind}, nil)
+			s, err := core.New(closingStore(c.Store, kind), nil)
 			c.Must(err)
 			ctx := core.WithActor(t.Context(), "operator")
 			if err := create(ctx, s); !errors.Is(err, core.ErrUncertain) {

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // expectCompact checks how many records of jobs have a part that is not JSON.
@@ -32,24 +33,13 @@ func expectCompact(c *clustertest.Cluster, want int) {
 	}
 }
 
-// A specWriteHook calls before ahead of each batch that writes a definition.
-type specWriteHook struct {
-	core.Store
-
-	before func() error
-}
-
-func (s specWriteHook) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if len(ops) > 0 && len(ops[0].New.Spec) > 0 {
-		if err := s.before(); err != nil {
-			return core.Applied{}, err
-		}
-	}
-	return s.Store.Apply(ctx, ops)
-}
-
+// clientWithHook returns a client that calls before ahead of each batch that writes a definition.
 func clientWithHook(c *clustertest.Cluster, before func() error) *core.Scheduler {
-	s, err := core.New(specWriteHook{c.Store.Connect(), before}, nil)
+	s, err := core.New(faultstore.Wrap(c.Store.Connect(), faultstore.Rule{
+		Methods: faultstore.Apply,
+		If:      func(call *faultstore.Call) bool { return faultstore.HasOps(call) && len(call.Ops[0].New.Spec) > 0 },
+		Before:  func(call *faultstore.Call) { call.Err = before() },
+	}), nil)
 	c.Must(err)
 	return s
 }
