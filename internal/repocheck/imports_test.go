@@ -182,7 +182,7 @@ func rules() []rule {
 		{dir: "internal/testutil/timing", harness: true},
 		{dir: "internal/testutil/waitfor", harness: true},
 		{dir: "internal/testutil/quota", own: []string{"core"}, harness: true},
-		{dir: "internal/testutil/partition", own: []string{"core"}, harness: true},
+		{dir: "internal/testutil/faultstore", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/readcount", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/etcdtest", external: []string{etcd, zap}, harness: true},
 		{
