@@ -34,7 +34,7 @@ func (h *podHost) auditDuty() duty.Duty {
 	since := h.scheduler.clock.StoreTime() - clock.Day
 	trim := func(ctx context.Context) time.Duration {
 		now := h.scheduler.clock.StoreTime()
-		if !h.pod.StoreMove().HasAllJobs() {
+		if !h.pod.Status().Move().HasAllJobs() {
 			return duty.AfterInterval
 		}
 		if err := h.scheduler.trimAudit(ctx, since, now); err == nil { // after an error, the next turn covers the same entries

@@ -82,7 +82,7 @@ func (h *podHost) censusDuty() duty.Duty {
 func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 	recs, err := h.scheduler.store.Get(ctx, GetQuery{Keys: []string{keyspace.CensusKey}, Spec: true})
 	if err != nil {
-		h.pod.ReportStoreError(err)
+		h.pod.Status().Store.ReadFailed(err)
 		return censusRound
 	}
 	c, err := decodeCensus(&recs[0])
@@ -90,7 +90,7 @@ func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 		return censusAbsent
 	}
 
-	status := h.pod.DutyStatus()
+	status := h.pod.Status().Duty()
 	heldByOther := c.Holder != status.Session && status.View.Liveness(c.Holder) == step.Alive
 	if heldByOther && h.scheduler.clock.StoreTime()-c.Saved < clock.Minute {
 		return censusStandby
@@ -109,7 +109,7 @@ func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 	err = t.save(ctx)
 	for err == nil && status.Claiming && status.Session == c.Holder {
 		err = t.round(ctx)
-		status = h.pod.DutyStatus()
+		status = h.pod.Status().Duty()
 	}
 	return censusRound
 }
@@ -220,7 +220,7 @@ const censusPageTime = 5 * time.Millisecond
 
 // advance continues the pass until its credit is used up. Claims take priority.
 func (t *censusTaker) advance(ctx context.Context) error {
-	if t.credit <= 0 || t.host.pod.Behind() {
+	if t.credit <= 0 || t.host.pod.Status().Behind() {
 		return nil
 	}
 	from := t.host.scheduler.clock.Now().Mono

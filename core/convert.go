@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -66,7 +67,7 @@ func publicAttempt(a step.Attempt) Attempt {
 	}
 }
 
-func publicEvent(e *pod.Event) Event {
+func publicEvent(e *report.Event) Event {
 	return Event{
 		Kind:    EventKind(e.Kind),
 		Time:    e.Time,

@@ -17,8 +17,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/migrate"
-	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -95,7 +95,7 @@ func flatten(path string, v reflect.Value) (lines []string) {
 }
 
 func TestFieldsSurviveConversions(t *testing.T) {
-	job, event, progress, maintenance := filled[Job](), filled[pod.Event](), filled[Progress](), filled[records.Maintenance]()
+	job, event, progress, maintenance := filled[Job](), filled[report.Event](), filled[Progress](), filled[records.Maintenance]()
 	maintenance.Past = nil // only a survey reports these, in PastHolds
 	for _, c := range []struct{ from, to any }{
 		{*job, *job.internal()},
@@ -164,7 +164,7 @@ func enumerations(t *testing.T, files ...string) map[string][]string {
 // Enumerations are converted by number, so both sides must list their constants in the same order.
 func TestCounterpartsHaveTheSameConstants(t *testing.T) {
 	public := enumerations(t, "job_policy.go", "outcome.go", "run.go", "event.go")
-	internal := enumerations(t, "internal/jobdef/policy.go", "internal/step/outcome_kind.go", "internal/pod/event.go")
+	internal := enumerations(t, "internal/jobdef/policy.go", "internal/step/outcome_kind.go", "internal/report/event.go")
 	if len(public) < 8 || !reflect.DeepEqual(public, internal) {
 		t.Errorf("the constants differ:\n  public %v\ninternal %v", public, internal)
 	}

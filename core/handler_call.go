@@ -9,17 +9,17 @@ import (
 	"runtime/debug"
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/runner"
 )
 
 // adaptHandler returns the function through which the pod calls a handler. It converts a panic into
 // a failure.
-func (s *Scheduler) adaptHandler(handler Handler) pod.Handler {
-	return func(ctx context.Context, claimed pod.ClaimedRun) (failed *pod.Failure) {
+func (s *Scheduler) adaptHandler(handler Handler) runner.Handler {
+	return func(ctx context.Context, claimed runner.ClaimedRun) (failed *runner.Failure) {
 		defer func() {
 			if p := recover(); p != nil {
 				err := panicError(p, debug.Stack())
-				failed = &pod.Failure{Err: err, Text: err.Error()}
+				failed = &runner.Failure{Err: err, Text: err.Error()}
 			}
 		}()
 		params, err := claimed.Spec.Bind(claimed.Run.Params)
@@ -37,7 +37,7 @@ func (s *Scheduler) adaptHandler(handler Handler) pod.Handler {
 }
 
 // runOf returns the Run that is passed to the handler.
-func (s *Scheduler) runOf(claimed *pod.ClaimedRun, params jobdef.Values) Run {
+func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params jobdef.Values) Run {
 	spec := claimed.Spec
 	r := claimed.Run
 	return Run{
@@ -71,11 +71,11 @@ func (s *Scheduler) runOf(claimed *pod.ClaimedRun, params jobdef.Values) Run {
 
 // failureOf inspects err, and returns nil for a success. The methods of err are user code, so the
 // caller must recover from panics.
-func failureOf(err error) *pod.Failure {
+func failureOf(err error) *runner.Failure {
 	if isNil(err) {
 		return nil
 	}
-	f := &pod.Failure{Err: err, Text: err.Error(), Interrupted: errors.Is(err, ErrInterrupted)}
+	f := &runner.Failure{Err: err, Text: err.Error(), Interrupted: errors.Is(err, ErrInterrupted)}
 	if v, ok := errors.AsType[*retryHintError](err); ok {
 		f.Permanent = v.permanent
 		f.Snooze = v.snooze

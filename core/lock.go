@@ -70,7 +70,7 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	if pod == nil {
 		return nil, fmt.Errorf("lock %q: %w", name, errNotRunning)
 	}
-	session, tenure, err := pod.ValidSession()
+	session, tenure, err := pod.Status().ValidSession()
 	if err != nil {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
@@ -124,7 +124,7 @@ func (l *Lock) acquire(lock *records.Lock, p *pod.Pod, now clock.Micros) (*Op, e
 		return storeio.NoWrite()
 	}
 	hasHolder := lock.Claim != "" && !l.scheduler.orphaned(lock.Claim, step.ClaimOwner(l.claim))
-	if hasHolder && p.Liveness(step.ClaimOwner(lock.Claim)) != step.Dead {
+	if hasHolder && p.Status().Liveness(step.ClaimOwner(lock.Claim)) != step.Dead {
 		return nil, ErrLocked
 	}
 	l.token = max(lock.Token+1, uint64(now)) //nolint:gosec // positive
@@ -202,7 +202,7 @@ func (l *Lock) Unlock(ctx context.Context) error {
 // not running or the server is unknown.
 func (s *Scheduler) server() string {
 	if pod := s.pod.Load(); pod != nil {
-		return pod.StoreServer()
+		return pod.Status().Store.Server()
 	}
 	return ""
 }

@@ -11,7 +11,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/migrate"
+	"github.com/belfry-io/belfry/core/internal/outbox"
 	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/report"
+	"github.com/belfry-io/belfry/core/internal/runner"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -34,7 +37,7 @@ func newPodHost(s *Scheduler, stripes int) *podHost {
 		census:     censusInbox{wake: make(chan struct{}, 1)},
 		auditAdded: make(chan struct{}, 1),
 	}
-	handlers := make(map[string]pod.Handler, len(s.handlers))
+	handlers := make(map[string]runner.Handler, len(s.handlers))
 	for name, handler := range s.handlers {
 		handlers[name] = s.adaptHandler(handler)
 	}
@@ -54,7 +57,7 @@ func (h *podHost) run(ctx context.Context) error {
 	defer close(stopNotifier)
 
 	// The duties of job sets end with ctx, because a draining pod must not apply its declarations.
-	declarations := duty.NewRunner(ctx, h.pod.DutyStatus)
+	declarations := duty.NewRunner(ctx, h.pod.Status().Duty)
 	defer declarations.Stop()
 	h.scheduler.sets.maintain(declarations)
 
@@ -66,14 +69,14 @@ func (h *podHost) Duties() []duty.Duty {
 	return []duty.Duty{h.censusDuty(), h.auditDuty(), h.spaceDuty(), h.trendDuty(), h.sessionlessExpiryDuty()}
 }
 
-func (h *podHost) Emit(event pod.Event) { h.notifier.emit(publicEvent(&event)) }
+func (h *podHost) Emit(event report.Event) { h.notifier.emit(publicEvent(&event)) }
 
-func (h *podHost) Wants(kind pod.EventKind) bool { return h.notifier.wants(EventKind(kind)) }
+func (h *podHost) Wants(kind report.EventKind) bool { return h.notifier.wants(EventKind(kind)) }
 
-func (h *podHost) Request(ctx context.Context, r pod.Request) (pod.Reply, error) {
+func (h *podHost) Request(ctx context.Context, r outbox.Request) (outbox.Reply, error) {
 	req := &request{verb: r.Verb, id: r.Job, server: r.Server, events: []step.Event{r.Event}}
 	err := h.scheduler.request(ctx, req)
-	return pod.Reply{Spec: req.spec, Before: req.state, After: req.next}, err
+	return outbox.Reply{Spec: req.spec, Before: req.state, After: req.next}, err
 }
 
 func (h *podHost) Describe(info *fleet.Info) {

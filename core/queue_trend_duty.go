@@ -29,7 +29,7 @@ func (h *podHost) trendDuty() duty.Duty {
 }
 
 func (h *podHost) countBacklogs(ctx context.Context) time.Duration {
-	peers := h.pod.DutyStatus().View.All
+	peers := h.pod.Status().Duty().View.All
 	if !slices.ContainsFunc(peers, func(peer *fleet.Peer) bool { return peer.Status.Backlog }) {
 		return duty.AfterInterval
 	}

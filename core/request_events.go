@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // An unreportedWrite is a write of a request that causes events if it is committed.
 type unreportedWrite struct {
-	transition pod.Transition
+	transition report.Transition
 	state      []byte // the written state, which identifies the write if its response is lost
 }
 
@@ -28,7 +28,7 @@ func (req *request) unreportedWrite(op *Op, now clock.Micros) *unreportedWrite {
 		return nil
 	}
 	effects := &step.Effects{Ended: ended, Retries: req.effects.Retries}
-	return &unreportedWrite{transition: pod.Transition{Spec: spec, Effects: effects, At: now, PodOf: step.NoPod}, state: op.New.State}
+	return &unreportedWrite{transition: report.Transition{Spec: spec, Effects: effects, At: now, PodOf: step.NoPod}, state: op.New.State}
 }
 
 // endedByDeletion returns the outcomes of a deletion. For a task without a run, the state transition
@@ -56,12 +56,12 @@ func (s *Scheduler) reportCommitted(req *request) {
 	req.unreported = nil
 }
 
-// A requestListener passes the events of a request to its Scheduler. It implements [pod.Listener].
+// A requestListener passes the events of a request to its Scheduler. It implements [report.Listener].
 type requestListener struct{ scheduler *Scheduler }
 
-func (requestListener) Wants(pod.EventKind) bool { return true }
+func (requestListener) Wants(report.EventKind) bool { return true }
 
-func (l requestListener) Emit(internal pod.Event) {
+func (l requestListener) Emit(internal report.Event) {
 	event := publicEvent(&internal)
 	event.ByRequest = true
 	l.scheduler.notify(event)

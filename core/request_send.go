@@ -10,8 +10,8 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/liveoutput"
 	"github.com/belfry-io/belfry/core/internal/meta"
-	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -246,7 +246,7 @@ func (s *Scheduler) stepRequest(ctx context.Context, req *request, env *step.Env
 		op, write = req.step(*env, accessOf(ctx))
 	}
 	if write && len(req.effects.Recovered) > 0 {
-		env.Outputs, err = pod.ReadOutputs(ctx, s.store, req.id, req.effects.Recovered)
+		env.Outputs, err = liveoutput.Read(ctx, s.store, req.id, req.effects.Recovered)
 		if err != nil {
 			return Op{}, false, err
 		}

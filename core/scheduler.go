@@ -120,7 +120,7 @@ func (s *Scheduler) Started() bool {
 // returns "" if the pod has no session.
 func (s *Scheduler) Session() string {
 	if pod := s.pod.Load(); pod != nil {
-		return pod.SessionID()
+		return pod.Status().SessionID()
 	}
 	return ""
 }
@@ -130,7 +130,7 @@ func (s *Scheduler) Session() string {
 // clock with those of the other pods, and published the result. Ready does not call the store.
 func (s *Scheduler) Ready() bool {
 	pod := s.pod.Load()
-	return pod != nil && pod.Ready()
+	return pod != nil && pod.Status().Ready()
 }
 
 // Epoch returns the store epoch that this pod is using. An epoch identifies a generation of the
@@ -140,7 +140,7 @@ func (s *Scheduler) Ready() bool {
 // change of epoch therefore means that jobs may be missing from the store.
 func (s *Scheduler) Epoch() string {
 	if pod := s.pod.Load(); pod != nil {
-		return pod.StoreEpoch()
+		return pod.Status().Store.Epoch()
 	}
 	return ""
 }

@@ -63,7 +63,7 @@ func (h *podHost) sessionlessExpiryDuty() duty.Duty {
 func (h *podHost) removeExpired(ctx context.Context, q DueQuery) error {
 	q.Limit = storeio.PageSize
 	for page, err := range h.scheduler.client.IndexPages(ctx, q) {
-		if err != nil || h.pod.SessionID() != "" {
+		if err != nil || h.pod.Status().SessionID() != "" {
 			return err
 		}
 		page = slices.DeleteFunc(page, func(rec Record) bool {

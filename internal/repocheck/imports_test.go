@@ -373,7 +373,8 @@ func coreLayers() []string {
 		"cron", "schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", "dispatch", "plan", // decisions, without I/O
 		"storeio", "records", "fleet", "duty", // store access
 		"admission", "slots", // decides from the heartbeats, without I/O
-		"taskindex", "migrate", "pod",
+		"taskindex", "migrate",
+		"eventloop", "report", "runnable", "failover", "finder", "feed", "liveoutput", "runner", "outbox", "pod", // a pod and its parts
 		"core", "clustertest",
 	}
 }

@@ -22,15 +22,23 @@ func (p *Plan) NoteClaim(spec *jobdef.Spec, due clock.Micros) {
 	}
 }
 
+// A Backlog describes how well the pod keeps up with its jobs.
+type Backlog struct {
+	Behind    bool // a job is more than 20 ms overdue
+	Overload  bool // claims are late because the pod or the store cannot keep up
+	DueChores int  // all chores, if the first is due
+	Grace     clock.Micros
+}
+
 // A Load summarizes the plan for the rest of the pod.
 type Load struct {
+	Backlog
+
+	Claimed   int           // runs that have a worker or will need one
 	Free      int           // workers, including the reserved ones
 	Claimable int           // the most runs that the pod could claim, early or not
 	NoBudget  bool          // no job without a group slot can be claimed
 	JobsWait  bool          // a job is due
-	Behind    bool          // a job is more than 20 ms overdue
-	Overload  bool          // claims are late because the pod or the store cannot keep up
-	DueChores int           // all chores, if the first is due
 	LastClaim time.Duration // when a job last got a worker
 }
 
@@ -38,16 +46,17 @@ type Load struct {
 func (p *Plan) Load() Load {
 	oldest, allowance := p.waiting.oldest(), p.earlyAllowance()
 	load := Load{
+		Backlog:   Backlog{Behind: oldest < p.now.Store-20*clock.Millisecond, Grace: p.Grace()},
+		Claimed:   p.workers.claimed,
 		Free:      p.free(),
 		Claimable: max(0, allowance, p.free()),
 		NoBudget:  allowance <= p.keptForSlots(),
 		JobsWait:  oldest <= p.now.Store,
-		Behind:    oldest < p.now.Store-20*clock.Millisecond,
 		LastClaim: p.lastClaim,
 	}
 	// Late claims alone are no overload, because a pod that takes over a backlog also claims late.
 	late := p.lastLateness > assign.BacklogAfterGraces*MinGrace && p.now.Mono-p.lastClaim <= 2*time.Second
-	load.Overload = late && (load.Behind || p.Grace() > MinGrace)
+	load.Overload = late && (load.Behind || load.Grace > MinGrace)
 	if p.waiting.chores.time() <= p.now.Store {
 		load.DueChores = len(p.waiting.chores.items)
 	}

@@ -77,10 +77,10 @@ func (l *activityLog) noteTaskStart(spec *jobdef.Spec, due, now clock.Micros) {
 
 // noteResult records the end of an attempt.
 func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
-	if !admission.Applies(held.spec) {
+	if !admission.Applies(held.Spec) {
 		return
 	}
-	a := l.of(held.spec)
+	a := l.of(held.Spec)
 	if event.Kind == step.Failed || event.Kind == step.TimedOut {
 		a.noteFailure(held, event)
 	}
@@ -96,7 +96,7 @@ func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
 }
 
 func (a *activity) noteFailure(held *heldRun, event *step.Event) {
-	spec, streak := held.spec, &a.Streak
+	spec, streak := held.Spec, &a.Streak
 	streak.Count++
 	streak.First = cmp.Or(streak.First, event.At)
 	streak.Last = event.At
@@ -104,7 +104,7 @@ func (a *activity) noteFailure(held *heldRun, event *step.Event) {
 		a.WorkingSince = 0
 	}
 
-	failedBefore := held.run.Attempt > 1 || held.job.previousRunFailed()
+	failedBefore := held.Run.Attempt > 1 || held.job.PreviousRunFailed()
 	if sameGroup := spec.Group != "" && spec.Group == a.freshGroup; !failedBefore && !sameGroup {
 		streak.Fresh++
 		streak.LastFresh = cmp.Or(event.Started, event.At)
@@ -122,13 +122,13 @@ func (a *activity) noteFailure(held *heldRun, event *step.Event) {
 // failingSince returns the end of a run's first attempt, or its due time if the record has dropped
 // that attempt.
 func failingSince(held *heldRun, now clock.Micros) clock.Micros {
-	switch past := held.run.PastAttempts; {
-	case held.run.Attempt == 1:
+	switch past := held.Run.PastAttempts; {
+	case held.Run.Attempt == 1:
 		return now
 	case len(past) > 0 && past[0].Attempt == 1:
 		return past[0].End
 	}
-	return held.run.Fire
+	return held.Run.Fire
 }
 
 // noteOutcome remembers a task that was lost because its pods kept dying (R49).
@@ -140,11 +140,11 @@ func (l *activityLog) noteOutcome(spec *jobdef.Spec, outcome *step.EndedRun) {
 	}
 }
 
-// publishActivity selects the classes for the next heartbeats. A pod publishes a class only while
+// publish selects the classes for the next heartbeats. A pod publishes a class only while
 // tasks wait or some pod has failures, so the heartbeats of a healthy cluster stay small.
-func (pod *Pod) publishActivity(now clock.Micros) {
+func (l *activityLog) publish(view *fleet.View, runs heldRuns, backlog bool, now clock.Micros) {
 	var failing map[fleet.ActivityClass]bool
-	for _, peer := range pod.fleet.view.All {
+	for _, peer := range view.All {
 		for i := range peer.Status.Activity {
 			if a := &peer.Status.Activity[i]; a.Streak.Count > 0 {
 				failing = lazymap.Set(failing, a.ActivityClass, true)
@@ -153,8 +153,11 @@ func (pod *Pod) publishActivity(now clock.Micros) {
 	}
 
 	var list []fleet.Activity
-	running := pod.runningClasses()
-	for class, a := range pod.self.activity.byClass {
+	var running map[fleet.ActivityClass]bool
+	for _, held := range runs {
+		running = lazymap.Set(running, activityClassOf(held.Spec), true)
+	}
+	for class, a := range l.byClass {
 		if now-a.Streak.Last > activityMemory {
 			a.Streak = fleet.Streak{}
 		}
@@ -165,7 +168,7 @@ func (pod *Pod) publishActivity(now clock.Micros) {
 		if running[class] {
 			a.Longest = a.durations.longest()
 		}
-		tasksWait := class.Tasks && (pod.self.backlog || now-a.startedLate < max(lateStartMemory, 2*a.Longest))
+		tasksWait := class.Tasks && (backlog || now-a.startedLate < max(lateStartMemory, 2*a.Longest))
 		if tasksWait || failing[class] || a.Streak.Count > 0 || a.Crasher != "" {
 			list = append(list, a.Activity)
 		}
@@ -173,13 +176,5 @@ func (pod *Pod) publishActivity(now clock.Micros) {
 	slices.SortFunc(list, func(a, b fleet.Activity) int {
 		return cmp.Compare(max(b.Started, b.Succeeded, b.Streak.Last), max(a.Started, a.Succeeded, a.Streak.Last))
 	})
-	pod.self.activity.published.Store(new(list[:min(len(list), maxActivities)]))
-}
-
-// runningClasses returns the classes of the runs that this pod holds.
-func (pod *Pod) runningClasses() (running map[fleet.ActivityClass]bool) {
-	for _, held := range pod.runs.byClaim {
-		running = lazymap.Set(running, activityClassOf(held.spec), true)
-	}
-	return running
+	l.published.Store(new(list[:min(len(list), maxActivities)]))
 }

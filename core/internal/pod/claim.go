@@ -1,9 +1,8 @@
 package pod
 
 import (
-	"slices"
-
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/finder"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/plan"
@@ -44,9 +43,9 @@ func (pod *Pod) fillBatch(b *batch, now clock.Reading) {
 			job.waitingSince = 0
 			pod.add(b, job, action.Budget, action.Lead, now)
 		case plan.ClaimTask:
-			pod.addTask(b, pod.lanes.NextLoaded(), now)
+			pod.addTask(b, pod.feed.NextLoaded(), now)
 		case plan.PreemptTask:
-			pod.lanes.Preempt(pod.lanes.NextLoaded())
+			pod.feed.Preempt(pod.feed.NextLoaded())
 		}
 	}
 }
@@ -57,18 +56,12 @@ func jobOf(value any) *heldJob {
 	return job
 }
 
-// claimsSuspended reports whether a lost session, a rollback, a wrong clock or a drain keeps the
-// pod from claiming.
-func (pod *Pod) claimsSuspended(now clock.Reading) bool {
-	return pod.session.id == "" || pod.server.blocked || pod.self.clockOff || pod.drainState.passed(now)
-}
-
 // budgetFor returns how many runs of a job the pod may claim while it writes the job's events.
 func (pod *Pod) budgetFor(job *heldJob) int {
-	if job.spec.WaitsInLane() || job.rec.Queue == keyspace.WaitingQueue {
+	if job.Spec.WaitsInLane() || job.Rec.Queue == keyspace.WaitingQueue {
 		return 0 // only a turn claims from a lane
 	}
-	return pod.plan.Budget(job.spec, job.aheadOfOrder())
+	return pod.plan.Budget(job.Spec, job.aheadOfOrder())
 }
 
 // workerNeededFrom returns when a claimed run needs its worker. A manual run needs one at once,
@@ -84,7 +77,7 @@ func workerNeededFrom(run *step.Run, spec *jobdef.Spec) clock.Micros {
 // the store has responded to its change (R39). A resent change keeps none.
 func (pod *Pod) reserveDuringWrite(job *heldJob, from clock.Micros) {
 	if job.inFlight && job.change != nil && job.change.reserves {
-		timeout := pod.lastWake.Store + clock.FromDuration(pod.opts.commitTimeout())
+		timeout := pod.now.Store + clock.FromDuration(pod.opts.commitTimeout())
 		pod.plan.Reserve(&job.entry, plan.Reservation{Reason: plan.ForWrite, From: from, Until: timeout})
 	}
 }
@@ -92,15 +85,13 @@ func (pod *Pod) reserveDuringWrite(job *heldJob, from clock.Micros) {
 // refreshOverdue is called after a lost claim. If the pod was full, other pods have probably taken
 // more of its overdue jobs, and each would keep a worker from the tasks until its claim fails.
 func (pod *Pod) refreshOverdue(now clock.Reading) {
-	if !pod.lanes.waiting() || now.Mono-pod.jobs.refreshedAt < pod.plan.Grace().Duration() {
+	if !pod.feed.Waiting() || now.Mono-pod.refreshedAt < pod.plan.Grace().Duration() {
 		return
 	}
-	pod.jobs.refreshedAt = now.Mono
+	pod.refreshedAt = now.Mono
 	var keys []string
-	for job := range pod.plan.Overdue(prefetchPageSize) {
-		keys = append(keys, jobOf(job).rec.Key)
+	for job := range pod.plan.Overdue(finder.LargePage) {
+		keys = append(keys, jobOf(job).Rec.Key)
 	}
-	for page := range slices.Chunk(keys, prefetchPageSize) {
-		pod.fetch(page)
-	}
+	pod.finder.Fetch(keys, nil)
 }

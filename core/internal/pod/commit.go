@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -25,27 +26,8 @@ const (
 // mayCommit reports whether the pod may send another batch.
 func (pod *Pod) mayCommit() bool {
 	c := &pod.commits
-	forTask := c.inFlight < maxSmallCommits && c.opsInFlight < fewOps && pod.lanes.NextLoaded() != nil
-	return pod.server.known && (c.inFlight < maxCommits || forTask)
-}
-
-// A batch is a group commit: changes to several jobs that are sent to the store in one request.
-type batch struct {
-	jobs     []*heldJob
-	ops      []storetype.Op
-	applied  storetype.Applied
-	err      error
-	created  time.Duration // when the event loop started to build the batch
-	sent     time.Duration
-	received time.Duration
-	states   []byte // shared buffer for the encoded states of all ops
-}
-
-// encode appends state to the batch's shared buffer and returns the encoded bytes.
-func (b *batch) encode(state *step.State) []byte {
-	from := len(b.states)
-	b.states = step.AppendState(b.states, state)
-	return b.states[from:len(b.states):len(b.states)]
+	forTask := c.inFlight < maxSmallCommits && c.opsInFlight < fewOps && pod.feed.NextLoaded() != nil
+	return pod.store.Known() && (c.inFlight < maxCommits || forTask)
 }
 
 // add computes the job's next state transition and adds the resulting change, if any, to b.
@@ -54,24 +36,24 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		return
 	}
 
-	pod.queueClaimRenewals(job, now)
+	pod.session.queueClaimRenewals(job, now)
 	env := pod.envFor(job, budget, lead, now)
-	if job.spec.Group != "" && !pod.requestSlot(job, &env, now) {
+	if job.Spec.Group != "" && !pod.requestSlot(job, &env, now) {
 		if job.turn != nil {
-			pod.lanes.Hold(job.turn)
+			pod.feed.Hold(job.turn)
 		} else {
 			pod.plan.SetTimer(&job.entry, now.Store+clock.Second) // or earlier, when the slot request returns
 		}
 		return
 	}
 
-	state, effects := step.Apply(job.spec, job.state, job.events, env)
+	state, effects := step.Apply(job.Spec, job.State, job.events, env)
 	if effects.NeedsPods {
-		pod.requestListing(job, now)
+		job.requestListing(pod.sessions, now)
 	}
 	switch {
 	case effects.NeedsSessions:
-		pod.fleet.sessions.Refresh()
+		pod.sessions.Refresh()
 		if job.turn != nil {
 			pod.forget(job) // frees the worker; the lane tries again
 		} else {
@@ -79,25 +61,25 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		}
 		return
 	case effects.Err != nil:
-		pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: effects.Err})
+		pod.host.Emit(report.Event{Kind: report.EventStore, Time: now.Store.Time(), Err: effects.Err})
 		job.events = nil
 		job.writeBy = 0
-		pod.release(job, now)
+		pod.release(job, ampleBudget, now)
 		return
 	case pod.awaitOutputs(job, effects.Recovered):
 		return
 	case job.keepsWaiting(&env, &effects):
 		pod.requeue(job, now)
 		return
-	case job.needsNoWrite(&effects, now.Store) && state.Lane == job.state.Lane:
+	case job.needsNoWrite(&effects, now.Store) && state.Lane == job.State.Lane:
 		pod.reportRefused(job, &effects, now)
 		job.events = nil
 		job.writeBy = 0
 		pod.reconcileRuns(job, now)
 		if effects.NeedsPods {
-			pod.awaitListing(job, now)
+			job.awaitListing(pod.plan, now)
 		} else {
-			pod.releaseOrAwaitWorker(job, budget, now)
+			pod.release(job, budget, now)
 		}
 		return
 	}
@@ -108,14 +90,14 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 // needsNoWrite reports whether a state transition leaves the job's record as it is. An index entry
 // may be early (R22), so an entry is not moved to a later time that is also due.
 func (job *heldJob) needsNoWrite(effects *step.Effects, now clock.Micros) bool {
-	if effects.Changed || effects.Remove || (effects.Queue == keyspace.WaitingQueue) != (job.rec.Queue == keyspace.WaitingQueue) {
+	if effects.Changed || effects.Remove || (effects.Queue == keyspace.WaitingQueue) != (job.Rec.Queue == keyspace.WaitingQueue) {
 		return false
 	}
 	if effects.Queue == keyspace.WaitingQueue { // a position must be exact
-		return effects.Due == job.due
+		return effects.Due == job.Due
 	}
-	staysDue := job.due != 0 && job.due <= effects.Due && effects.Due <= now
-	return effects.Due == job.due || staysDue
+	staysDue := job.Due != 0 && job.Due <= effects.Due && effects.Due <= now
+	return effects.Due == job.Due || staysDue
 }
 
 // awaitDefinition reports whether a conflict has returned a state for a definition that the pod has
@@ -123,7 +105,7 @@ func (job *heldJob) needsNoWrite(effects *step.Effects, now clock.Micros) bool {
 // checks for those after a second.
 func (pod *Pod) awaitDefinition(job *heldJob, now clock.Reading) bool {
 	switch {
-	case job.spec.Rev == job.state.SpecRev:
+	case job.Spec.Rev == job.State.SpecRev:
 		job.definitionReads = 0
 		return false
 	case job.definitionReads == maxDefinitionReads:
@@ -131,7 +113,7 @@ func (pod *Pod) awaitDefinition(job *heldJob, now clock.Reading) bool {
 		pod.reread(job)
 	default:
 		job.definitionReads++
-		pod.fetch([]string{job.rec.Key})
+		pod.finder.Fetch([]string{job.Rec.Key}, nil)
 		pod.plan.SetTimer(&job.entry, now.Store+clock.Second/maxDefinitionReads) // or earlier, when the read returns
 	}
 	return true
@@ -143,7 +125,7 @@ const maxDefinitionReads = 4
 // addChange makes the result of a state transition the job's pending change, and adds it to b.
 func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *step.Effects, env *step.Env, now clock.Reading) {
 	if len(effects.Start) > 0 && job.turn == nil {
-		pod.plan.NoteClaim(job.spec, job.due)
+		pod.plan.NoteClaim(job.Spec, job.Due)
 		job.waitingSince = 0
 	}
 
@@ -153,23 +135,23 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pending.events = len(job.events) - len(effects.Remaining)
 	pending.session = pod.session.id
 	for i := range effects.Start {
-		pod.plan.Occupy(job.spec, workerNeededFrom(&effects.Start[i], job.spec))
+		pod.plan.Occupy(job.Spec, workerNeededFrom(&effects.Start[i], job.Spec))
 	}
-	pending.handoff = effects.Queue == "" && pod.shouldHandOff(job, effects.Due, now)
+	pending.handoff = effects.Queue == "" && pod.holder.shouldHandOff(job, effects.Due, now)
 	pod.handOffRetry(job, pending, now)
 	job.handOffWaitingJob(pending, now.Store)
 	if effects.Queue == "" && !pending.handoff {
 		waitsForSlot := env.GroupWait != 0
-		if waitsForSlot || pod.keepsAfterChange(pending, now.Store) {
+		if waitsForSlot || pod.holder.keepsAfterChange(pending, now.Store) {
 			pending.state.Holder = pod.session.id
 		}
 	}
 
 	op := pod.opOf(b, job, pending)
-	pod.noteClaims(job, effects.Start, now)
+	pod.admission.noteClaims(job, effects.Start, now)
 	job.change = pending
 	job.inFlight = true
-	pending.reserves = env.CanRun && job.spec.NeedsWorker() && !job.spec.WaitsInLane() && !pending.handoff && effects.Queue == ""
+	pending.reserves = env.CanRun && job.Spec.NeedsWorker() && !job.Spec.WaitsInLane() && !pending.handoff && effects.Queue == ""
 	pod.reserveDuringWrite(job, cmp.Or(pending.effects.Due, clock.Never))
 	b.jobs = append(b.jobs, job)
 	b.ops = append(b.ops, op)
@@ -178,39 +160,33 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 // envFor returns the environment for a state transition of the job.
 func (pod *Pod) envFor(job *heldJob, budget int, lead clock.Micros, now clock.Reading) step.Env {
 	env := pod.env
-	env.Park = job.rec.Queue == keyspace.WaitingQueue && job.spec.Group != "" && job.spec.MayPark()
+	env.Park = job.Rec.Queue == keyspace.WaitingQueue && job.Spec.Group != "" && job.Spec.MayPark()
 	env.Outputs = job.outputs
-	env.Terse = pod.server.overfull || job.refusals == terseAfterRefusals
-	env.Move = pod.shared.move.Load()
+	env.Terse = pod.commits.overfull || job.refusals == terseAfterRefusals
+	env.Move = pod.filter.Move()
 	env.Now = now.Store
 	env.Lead = lead
-	env.Epoch = pod.server.epoch
+	env.Epoch = pod.store.Epoch()
 	env.Self = pod.session.id
 	env.Free = max(budget, 0)
-	env.CanRun = pod.canRun(job.spec) && pod.admitsFireTimes(job, now)
+	env.CanRun = pod.filter.CanRun(job.Spec) && pod.admission.admitsFireTimes(job, now)
 	if job.turn != nil {
 		env.Declines = declinesTakeover(job)
 	}
-	if job.spec.EveryPod != "" {
-		env.PodsStale = func(fire clock.Micros) bool { return pod.podsStale(job, fire) }
+	if job.Spec.EveryPod != "" {
+		env.PodsStale = func(fire clock.Micros) bool { return job.podsStale(pod.fleet.view, fire) }
 	}
 	env.TTL += pod.clock.Jump() // claims must also look valid to pods that follow the store's clock
-	env.Disturbed = min(clock.Micros(pod.shared.storeFailed.Load()), now.Store)
+	env.Disturbed = min(pod.store.FailedAt(), now.Store)
 	if pod.session.id == "" {
 		env.Disturbed = now.Store
 	}
 	return env
 }
 
-// keepsAfterChange reports whether this pod must keep the job's entry after the pending change,
-// because no other pod would read the entry in time.
-func (pod *Pod) keepsAfterChange(pending *change, now clock.Micros) bool {
-	return len(pending.state.Runs) == 0 && pending.effects.Due != 0 && pod.keepsEntry(pending.effects.Due, now)
-}
-
 // opOf returns the store operation for a change.
 func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
-	op := step.RecordOp(job.rec, job.spec, &pending.effects, pod.podOf)
+	op := step.RecordOp(job.Rec, job.Spec, &pending.effects, pod.podOf)
 	if pending.effects.Discarded && !op.Delete {
 		op.New.Spec, _ = step.EncodeSpec(pending.effects.Spec, &pending.state) // cannot fail, because the fields were stored before
 	}
@@ -223,26 +199,9 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 		op.New.Due = t.Time()
 	}
 	if !simswitch.BreakCrossServers {
-		op.Server = pod.server.name
+		op.Server = pod.store.Server()
 	}
 	return op
-}
-
-// queueClaimRenewals queues a renewal for each of the job's claims that is due for one.
-func (pod *Pod) queueClaimRenewals(job *heldJob, now clock.Reading) {
-	for _, held := range job.runs {
-		if now.Store >= pod.renewalTime(held) && held.needsRenewal() {
-			job.queueClaimRenewal(held)
-		}
-	}
-}
-
-// queueClaimRenewal makes the job's next change renew the run's claim.
-func (job *heldJob) queueClaimRenewal(held *heldRun) {
-	claim := held.run.Claim
-	if !job.hasEvent(step.EventClaimRenewed, claim) {
-		job.events = append(job.events, step.Event{Type: step.EventClaimRenewed, RunResult: step.RunResult{Claim: claim}})
-	}
 }
 
 func (opts *Options) commitTimeout() time.Duration { return max(opts.SessionTTL/2, time.Second) }
@@ -255,14 +214,15 @@ func (pod *Pod) sendBatch(b *batch) {
 		job.change.tries++
 		job.change.op = &b.ops[i]
 	}
-	pod.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(pod.base), pod.opts.commitTimeout())
+	pod.loop.Go(func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pod.opts.commitTimeout())
 		defer cancel()
 		b.sent = pod.clock.Now().Mono
-		b.applied, b.err = pod.store.Apply(ctx, b.ops)
+		b.applied, b.err = pod.client.Store.Apply(ctx, b.ops)
 		b.received = pod.clock.Now().Mono
 		pod.clock.Observe(b.applied.Now, b.sent, b.received)
-		pod.inbox.batch(b)
+		pod.inbox.batches.Put(b)
+		pod.loop.Wake()
 	})
 }
 
@@ -278,20 +238,12 @@ func (pod *Pod) splitBatch(b *batch) {
 	}
 }
 
-// resend adds the job's pending change to b unmodified. It is used when the result of an earlier
-// send is unknown (R1).
-func (b *batch) resend(job *heldJob) {
-	job.inFlight = true
-	b.jobs = append(b.jobs, job)
-	b.ops = append(b.ops, *job.change.op)
-}
-
 // dropChange clears and returns a job's pending change, if any, whether or not it was applied.
 func (pod *Pod) dropChange(job *heldJob) *change {
 	pending := job.change
 	if pending != nil {
 		for i := range pending.effects.Start {
-			pod.plan.Vacate(job.spec, workerNeededFrom(&pending.effects.Start[i], job.spec))
+			pod.plan.Vacate(job.Spec, workerNeededFrom(&pending.effects.Start[i], job.Spec))
 		}
 	}
 	job.change = nil

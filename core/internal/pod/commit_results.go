@@ -8,8 +8,10 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/failover"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/plan"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -20,8 +22,8 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	uncertain := func(r storetype.Result) bool { return errors.Is(r.Err, errs.ErrUncertain) }
 	answered := func(r storetype.Result) bool { return !uncertain(r) }
 	if b.err == nil && slices.ContainsFunc(b.applied.Results, answered) {
-		pod.noteServer(b.applied.Server, b.applied.Epoch, now) // must run while the jobs are still marked as in flight
-		pod.server.overfull = b.applied.Overfull
+		pod.store.Note(failover.Identity{Server: b.applied.Server, Epoch: b.applied.Epoch}, now) // must run while the jobs are still marked as in flight
+		pod.commits.overfull = b.applied.Overfull
 	}
 
 	pod.commits.inFlight--
@@ -36,7 +38,7 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 	}
 	switch {
 	case b.err == nil:
-		pod.markStoreUp()
+		pod.store.Succeeded()
 		if !slices.ContainsFunc(b.applied.Results, uncertain) {
 			pod.plan.ObserveCommit(b.received - b.sent)
 			pod.plan.ObserveBatch(max(now.Mono, b.received)-b.created, len(b.ops))
@@ -46,7 +48,7 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 			result := &b.applied.Results[i]
 			if result.Err != nil && !errors.Is(result.Err, errs.ErrConflict) {
 				definite = false
-				pod.noteRefusal(result.Err, now)
+				pod.store.WriteFailed(result.Err, now)
 			}
 			pod.handleResult(job, result, now)
 		}
@@ -54,7 +56,7 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 			pod.commits.recycle(b)
 		}
 	case errors.Is(b.err, errs.ErrEpoch):
-		pod.blockOnEpochChange(b.err, now)
+		pod.store.Block(b.err)
 		pod.retryLater(b, now)
 	case errors.Is(b.err, errs.ErrFull):
 		pod.truncateOutputs(b.err, now, b.jobs...)
@@ -68,19 +70,9 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 		if errors.Is(b.err, errs.ErrInvalid) {
 			b.jobs[0].events = nil // the store would reject these events on every retry
 		}
-		pod.noteRefusal(b.err, now)
-		pod.markStoreDown(b.err)
+		pod.store.WriteFailed(b.err, now)
+		pod.store.Failed(b.err)
 		pod.retryLater(b, now)
-	}
-}
-
-// refusalLifetime is how long a refused write counts for Ready. The pod retries it every second.
-const refusalLifetime = 3 * time.Second
-
-// noteRefusal updates Ready after a write has failed with err.
-func (pod *Pod) noteRefusal(err error, now clock.Reading) {
-	if errors.Is(err, errs.ErrRefused) {
-		pod.shared.refusedUntil.Store(int64(now.Mono + refusalLifetime))
 	}
 }
 
@@ -93,7 +85,7 @@ func (pod *Pod) retryLater(b *batch, now clock.Reading) {
 			pod.dropChange(job)
 		}
 		wait := 100 * clock.Millisecond
-		if pod.server.blocked {
+		if pod.store.Blocked() {
 			wait = clock.Second
 		}
 		pod.plan.SetTimer(&job.entry, now.Store+wait)
@@ -131,7 +123,7 @@ func (pod *Pod) handleUncertain(job *heldJob, now clock.Reading) {
 		pending.uncertainSince = now.Mono
 	}
 	if now.Mono-pending.uncertainSince > 2*pod.opts.SessionTTL {
-		pod.fleet.sessions.MarkLapsed(pending.session) // give up the session if the result stays unknown
+		pod.sessions.MarkLapsed(pending.session) // give up the session if the result stays unknown
 	}
 	// The event loop cannot sleep, so the job waits in the timer queue instead of a backoff loop.
 	delay := firstResendDelay << min(pending.tries-1, maxResendDoublings)
@@ -154,7 +146,7 @@ func (pod *Pod) handleRejected(job *heldJob, err error, now clock.Reading) {
 		if errors.Is(err, errs.ErrInvalid) {
 			job.events = nil // the store would reject these events on every retry
 		}
-		pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: fmt.Errorf("update record %s: %w", job.rec.Key, err)})
+		pod.host.Emit(report.Event{Kind: report.EventStore, Time: now.Store.Time(), Err: fmt.Errorf("update record %s: %w", job.Rec.Key, err)})
 	}
 
 	pending.tries--
@@ -172,18 +164,18 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	job.handedBack = false
 	job.refusals = 0
 
-	job.rec.Version = version
-	job.rec.Queue = pending.op.New.Queue
-	job.rec.Due = pending.op.New.Due
-	job.state = pending.state
-	job.due = clock.FromTime(pending.op.New.Due)
-	job.lost = pending.handoff || pod.leftToPrefetch(job, now.Store)
+	job.Rec.Version = version
+	job.Rec.Queue = pending.op.New.Queue
+	job.Rec.Due = pending.op.New.Due
+	job.State = pending.state
+	job.Due = clock.FromTime(pending.op.New.Due)
+	job.lost = pending.handoff || pod.holder.leftToPrefetch(job, now.Store)
 
 	for i := range pending.effects.Start {
 		pod.start(job, pending.effects.Start[i], pending.session, now)
 	}
 	pod.consumeEvents(job, pending, now)
-	pod.report(job, &pending.effects, now)
+	pod.reportChange(job, &pending.effects, now)
 	if pending.tries <= 1 { // on a resend, an earlier send may already have applied the completion
 		pod.reportRefused(job, &pending.effects, now)
 	}
@@ -200,17 +192,11 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	}
 }
 
-// leftToPrefetch reports whether no pod holds or runs the job, and its entry is in a bucket that
-// the assigned pod has yet to prefetch.
-func (pod *Pod) leftToPrefetch(job *heldJob, now clock.Micros) bool {
-	return job.state.Holder == "" && len(job.state.Runs) == 0 && !pod.shared.wasRead(job.due, now)
-}
-
 // consumeEvents removes the events that a committed change contained from the job's pending events.
 func (pod *Pod) consumeEvents(job *heldJob, pending *change, now clock.Reading) {
 	for i := range pending.events {
 		if event := &job.events[i]; event.Type == step.EventFinished {
-			pod.commits.completed.add(job.rec.Key, event, now.Mono)
+			pod.commits.completed.add(job.Rec.Key, event, now.Mono)
 		}
 	}
 	job.events = job.events[pending.events:]
@@ -239,8 +225,8 @@ func (pod *Pod) truncateOutputs(err error, now clock.Reading, jobs ...*heldJob) 
 			event.Output = format.LastBytes(event.Output, maxTextWhenFull)
 		}
 	}
-	if pod.server.fullReportedAt == 0 || now.Mono-pod.server.fullReportedAt >= time.Minute {
-		pod.server.fullReportedAt = now.Mono
-		pod.host.Emit(Event{Kind: EventStore, Time: now.Store.Time(), Err: err})
+	if pod.commits.fullReportedAt == 0 || now.Mono-pod.commits.fullReportedAt >= time.Minute {
+		pod.commits.fullReportedAt = now.Mono
+		pod.host.Emit(report.Event{Kind: report.EventStore, Time: now.Store.Time(), Err: err})
 	}
 }

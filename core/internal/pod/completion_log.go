@@ -1,13 +1,9 @@
 package pod
 
 import (
-	"context"
-	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // A sentCompletion is a run completion that the store has acknowledged. A failover can lose an
@@ -62,68 +58,16 @@ func (l *completionLog) expire(now time.Duration) {
 	l.chunks = l.chunks[n:]
 }
 
-// resendCompletions checks the completions of the last minute against the store after a failover or
-// rollback, and resends those that were lost.
-func (pod *Pod) resendCompletions(now clock.Reading) {
+// take empties the log, and returns the completions of the last minute by record key.
+func (l *completionLog) take(now time.Duration) map[string][]step.Event {
 	byKey := map[string][]step.Event{}
-	for _, chunk := range pod.commits.completed.chunks {
+	for _, chunk := range l.chunks {
 		for i := range chunk {
-			if c := &chunk[i]; now.Mono-c.at <= completionRetention {
+			if c := &chunk[i]; now-c.at <= completionRetention {
 				byKey[c.key] = append(byKey[c.key], step.Event{Type: step.EventFinished, RunResult: c.result})
 			}
 		}
 	}
-	pod.commits.completed = completionLog{}
-
-	keys := make([]string, 0, len(byKey))
-	for k := range byKey {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	for page := range slices.Chunk(keys, pageSize) {
-		pod.tasks.Go(func() { pod.findLostCompletions(page, byKey) })
-	}
-}
-
-// findLostCompletions reads the records of recently completed runs and passes them to the event
-// loop, which resends the completions that a record lacks.
-func (pod *Pod) findLostCompletions(keys []string, byKey map[string][]step.Event) {
-	r := dueReader{pod: pod}
-	get := func(ctx context.Context, q storetype.GetQuery) ([]storetype.Record, error) {
-		recs, err := pod.store.Get(ctx, q)
-		if err != nil {
-			r.reportError(err)
-		}
-		return recs, err
-	}
-	recs, err := untilAnswered(get, pod.opts.SessionTTL/2, pod.fleet.sessions.Interval())(pod.base, storetype.GetQuery{Keys: keys})
-	if err != nil {
-		return
-	}
-
-	all := r.decode(pod.base, recs)
-	pod.inbox.call(func(now clock.Reading) {
-		for _, job := range all {
-			if job.spec != nil {
-				pod.addCompletions(job, byKey[job.rec.Key], now)
-			}
-		}
-	})
-}
-
-// addCompletions queues the completions whose runs the record still lists as active.
-func (pod *Pod) addCompletions(read *heldJob, events []step.Event, now clock.Reading) {
-	events = slices.DeleteFunc(slices.Clone(events), func(event step.Event) bool { return read.state.ByClaim(event.Claim) == nil })
-	if len(events) == 0 {
-		return
-	}
-	job := pod.jobs.byKey[read.rec.Key]
-	if job == nil {
-		job = read
-		pod.jobs.hold(job)
-	}
-	job.events = append(job.events, events...)
-	if !job.awaitsStore() {
-		pod.requeue(job, now)
-	}
+	*l = completionLog{}
+	return byKey
 }

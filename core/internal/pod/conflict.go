@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,7 +10,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -26,19 +29,15 @@ func (pod *Pod) handleConflict(job *heldJob, pending *change, current *storetype
 	}
 	state, err := step.DecodeState(current.State)
 	if err != nil {
-		pod.reportUnreadable(current.Key, err)
+		pod.finder.ReportUnreadable(current.Key, err)
 		pod.handleDeleted(job, now)
 		return
 	}
 
-	job.rec = *current
-	job.state = state
-	job.due = clock.FromTime(current.Due)
-	job.rec.Spec = nil
-	job.rec.State = nil
-	if !job.lost && job.spec.Group != "" {
+	job.SetRecord(current, &state)
+	if !job.lost && job.Spec.Group != "" {
 		// Two pods that request a group slot for one job would block each other.
-		job.lost = pod.heldElsewhere(job, now.Store)
+		job.lost = pod.holder.heldElsewhere(job.Job, now.Store)
 	}
 
 	if pending != nil {
@@ -50,7 +49,7 @@ func (pod *Pod) handleConflict(job *heldJob, pending *change, current *storetype
 	pod.requeue(job, now)
 	if job.handedBack {
 		job.handedBack = false
-		pod.inbox.hint(storetype.Change{Key: job.rec.Key, Version: job.rec.Version, Queue: job.rec.Queue, Due: job.rec.Due})
+		pod.inbox.hint(storetype.Change{Key: job.Rec.Key, Version: job.Rec.Version, Queue: job.Rec.Queue, Due: job.Rec.Due})
 	}
 }
 
@@ -59,27 +58,27 @@ func (pod *Pod) handleConflict(job *heldJob, pending *change, current *storetype
 func (pod *Pod) resolveClaims(job *heldJob, pending *change, now clock.Reading) {
 	applied := pending.tries > 1 && job.completionsApplied(pending)
 	for i := range pending.effects.Start {
-		for k := range job.state.Runs {
-			if job.state.Runs[k].Claim == pending.effects.Start[i].Claim {
+		for k := range job.State.Runs {
+			if job.State.Runs[k].Claim == pending.effects.Start[i].Claim {
 				applied = true
-				pod.start(job, job.state.Runs[k], pending.session, now)
+				pod.start(job, job.State.Runs[k], pending.session, now)
 			}
 		}
 	}
 	switch {
 	case applied:
 		if pending.effects.Outbox != nil { // another pod may have ended the runs, so only the stored outbox counts
-			pending.effects.Outbox = job.state.Chain
+			pending.effects.Outbox = job.State.Chain
 		}
 		pod.consumeEvents(job, pending, now)
-		pod.report(job, &pending.effects, now)
+		pod.reportChange(job, &pending.effects, now)
 	case len(pending.effects.Start) > 0:
 		job.lost = true
 		pod.refreshOverdue(now)
-		pod.host.Emit(Event{
-			Kind:    EventConflict,
+		pod.host.Emit(report.Event{
+			Kind:    report.EventConflict,
 			Time:    now.Store.Time(),
-			Trigger: step.Trigger{Job: job.spec.ID, Fire: pending.effects.Start[0].Fire.Time()},
+			Trigger: step.Trigger{Job: job.Spec.ID, Fire: pending.effects.Start[0].Fire.Time()},
 		})
 	}
 }
@@ -90,7 +89,7 @@ func (job *heldJob) completionsApplied(pending *change) bool {
 	completions := 0
 	for i := range pending.events {
 		if event := &job.events[i]; event.Type == step.EventFinished {
-			if job.state.ByClaim(event.Claim) != nil {
+			if job.State.ByClaim(event.Claim) != nil {
 				return false
 			}
 			if event.Run != nil && job.wasRecovered(event.Run, pending) {
@@ -106,7 +105,7 @@ func (job *heldJob) completionsApplied(pending *change) bool {
 // that the pending change cannot have completed it. The attempt is then recorded as lost, or it was
 // followed by another attempt although the change would have ended the run.
 func (job *heldJob) wasRecovered(run *step.Run, pending *change) bool {
-	if job.state.PresumedLost(run) >= 0 {
+	if job.State.PresumedLost(run) >= 0 {
 		return true
 	}
 
@@ -114,33 +113,32 @@ func (job *heldJob) wasRecovered(run *step.Run, pending *change) bool {
 	changeEndsRun := !slices.ContainsFunc(pending.state.Runs, sameTrigger)
 	if changeEndsRun {
 		laterAttempt := func(o step.RecentOutcome) bool { return o.Fire == run.Fire && o.Attempt > run.Attempt }
-		return slices.ContainsFunc(job.state.Runs, sameTrigger) || slices.ContainsFunc(job.state.Recent, laterAttempt)
+		return slices.ContainsFunc(job.State.Runs, sameTrigger) || slices.ContainsFunc(job.State.Recent, laterAttempt)
 	}
 	lost := func(a step.PastAttempt) bool { return a.Attempt == run.Attempt && a.Kind == step.Lost }
 	followsLostAttempt := func(next step.Run) bool { return sameTrigger(next) && slices.ContainsFunc(next.PastAttempts, lost) }
-	return slices.ContainsFunc(job.state.Runs, followsLostAttempt)
+	return slices.ContainsFunc(job.State.Runs, followsLostAttempt)
 }
 
 // handleDeleted drops a job whose record is missing from the store. It cancels the job's runs,
 // because their outcomes cannot be stored.
 func (pod *Pod) handleDeleted(job *heldJob, now clock.Reading) {
 	for _, held := range job.runs {
-		pod.host.Emit(Event{
-			Kind:    EventStore,
+		pod.host.Emit(report.Event{
+			Kind:    report.EventStore,
 			Time:    now.Store.Time(),
-			Trigger: step.Trigger{Job: job.spec.ID, Fire: held.run.Fire.Time()},
+			Trigger: step.Trigger{Job: job.Spec.ID, Fire: held.Run.Fire.Time()},
 			Err:     errors.New("a job is running, but its record is missing from the store; check whether the store was emptied or rolled back"),
 		})
-		pod.stop(held, errs.ErrSessionLost, now)
-		pod.dropRun(held, now)
+		pod.dropRun(held, errs.ErrSessionLost, now)
 	}
-	if job.turn != nil {
-		pod.dropTurn(pod.detachTurn(job))
-	}
+	pod.endTurn(job, missing(job.Rec.Key))
 	job.runs = nil
 	job.events = nil
 	pod.forget(job)
 }
+
+var errTakenOver = fmt.Errorf("the run was taken over by another pod: %w", errs.ErrSessionLost)
 
 // reconcileRuns compares the pod's runs of a job with the job's record. It stops runs that were
 // cancelled or taken over by another pod. A run that was recorded as lost while this pod was
@@ -148,22 +146,21 @@ func (pod *Pod) handleDeleted(job *heldJob, now clock.Reading) {
 func (pod *Pod) reconcileRuns(job *heldJob, now clock.Reading) {
 	kept := job.runs[:0]
 	for _, held := range job.runs {
-		stored := job.state.ByClaim(held.run.Claim)
+		stored := job.State.ByClaim(held.Run.Claim)
 		if stored == nil && held.outlivesClaim() && job.recordedAsLost(held) {
 			if !held.lost {
 				held.lost = true
 				job.lost = true // leave the entry to the pod that holds it
 				pod.releaseSlot(job)
-				pod.settleRun(held, now)
+				if held.turn != nil {
+					pod.feed.Settle(held.turn, new(job.Observation(now.Store)))
+				}
 			}
 			kept = append(kept, held)
 			continue
 		}
 		if stored == nil {
-			pod.dropRun(held, now)
-			if !held.finished() {
-				pod.stop(held, fmt.Errorf("the run was taken over by another pod: %w", errs.ErrSessionLost), now)
-			}
+			pod.dropRun(held, errTakenOver, now)
 			continue
 		}
 
@@ -171,7 +168,7 @@ func (pod *Pod) reconcileRuns(job *heldJob, now clock.Reading) {
 		held.owner = stored.Owner()
 		held.unaccepted = step.IsUnaccepted(stored.Claim)
 		if stored.Cancel != "" {
-			pod.stop(held, errs.ErrCancelled, now)
+			pod.runner.Stop(&held.Call, errs.ErrCancelled, now)
 		}
 		kept = append(kept, held)
 	}
@@ -182,7 +179,7 @@ func (pod *Pod) reconcileRuns(job *heldJob, now clock.Reading) {
 
 // recordedAsLost reports whether the job's record shows the run as lost, or did so earlier.
 func (job *heldJob) recordedAsLost(held *heldRun) bool {
-	return held.lost || job.state.PresumedLost(&held.run) >= 0
+	return held.lost || job.State.PresumedLost(&held.Run) >= 0
 }
 
 // reread reads the job's record to find out whether its pending change was applied. It is used when
@@ -190,22 +187,19 @@ func (job *heldJob) recordedAsLost(held *heldRun) bool {
 func (pod *Pod) reread(job *heldJob) {
 	pod.plan.Remove(&job.entry)
 	job.inFlight = true // blocks other changes to the job until the read returns
-	pod.tasks.Go(func() {
-		get := untilAnswered(pod.store.Get, 2*time.Second, 200*time.Millisecond)
-		if recs, err := get(pod.base, storetype.GetQuery{Keys: []string{job.rec.Key}}); err == nil {
-			pod.inbox.call(func(now clock.Reading) { pod.handleReread(job, &recs[0], now) })
+	pod.loop.Go(func(ctx context.Context) {
+		get := storeio.UntilAnswered(pod.client.Store.Get, 2*time.Second, 200*time.Millisecond)
+		if recs, err := get(ctx, storetype.GetQuery{Keys: []string{job.Rec.Key}}); err == nil {
+			pod.loop.Post(func(now clock.Reading) {
+				job.inFlight = false
+				pending := pod.dropChange(job)
+				if pending != nil && pending.session != pod.session.id {
+					job.returnClaims(pending, &recs[0])
+				}
+				pod.handleConflict(job, pending, &recs[0], now)
+			})
 		}
 	})
-}
-
-// handleReread processes the record that reread fetched.
-func (pod *Pod) handleReread(job *heldJob, current *storetype.Record, now clock.Reading) {
-	job.inFlight = false
-	pending := pod.dropChange(job)
-	if pending != nil && pending.session != pod.session.id {
-		job.returnClaims(pending, current)
-	}
-	pod.handleConflict(job, pending, current, now)
 }
 
 // returnClaims gives up the runs that the pending change may have claimed under a session that has
@@ -216,7 +210,7 @@ func (job *heldJob) returnClaims(pending *change, current *storetype.Record) {
 	for i := range pending.effects.Start {
 		job.events = append(job.events, returnedEvent(pending.effects.Start[i].Claim))
 	}
-	if len(pending.effects.Start) > 0 && current.Version == job.rec.Version {
+	if len(pending.effects.Start) > 0 && current.Version == job.Rec.Version {
 		job.events = append(job.events, step.Event{Type: step.EventFence})
 	}
 	pending.effects.Start = nil

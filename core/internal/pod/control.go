@@ -3,98 +3,77 @@ package pod
 import (
 	"context"
 	"maps"
-	"reflect"
-	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
 
-// followControl updates the pod's view of the maintenance state and of the store's move. After a
-// move has finished, it has the host release the jobs that still wait for that move.
+// heldOverrides holds the overrides that the event loop has put into effect (R54).
+type heldOverrides struct {
+	source  *records.Maintenance
+	version uint64
+	nextEnd clock.Micros
+	groups  map[string]semaphore.Override
+}
+
+// checkOverrides applies the overrides after the pod has read them, and after one has expired.
+func (pod *Pod) checkOverrides(now clock.Reading) {
+	source, old := pod.filter.Maintenance(), pod.overrides
+	if source == nil || source == old.source && now.Store < old.nextEnd {
+		return
+	}
+
+	list := source.Overrides
+	groups := map[string]semaphore.Override{}
+	for i := range list {
+		if name := list[i].Group; name != "" {
+			groups[name] = list.OfGroup(name, now.Store)
+		}
+	}
+	pod.overrides = heldOverrides{source: source, version: source.OverridesVersion, nextEnd: list.NextEnd(now.Store), groups: groups}
+
+	if !maps.Equal(groups, old.groups) {
+		pod.feed.SetOverrides(groups)
+		pod.slots.SetOverrides(groups)
+	}
+	for _, queue := range pod.opts.Queues {
+		override := list.OfQueue(queue, now.Store)
+		pod.slots.SetRate(queue, override)
+		pod.admission.SetQueueRate(queue, !override.Rate.IsZero())
+	}
+}
+
+// followControl follows the maintenance state and the store's move. After a move has finished, it has the
+// host release the jobs that still wait for that move.
 func (pod *Pod) followControl(ctx context.Context) time.Duration {
 	if pod.readControl(ctx) != nil {
 		return fleet.HeartbeatInterval
 	}
-	if move := pod.shared.move.Load(); move != nil && move.HasAllJobs() {
+	if move := pod.filter.Move(); move != nil && move.HasAllJobs() {
 		pod.host.MoveFinished(ctx, move.ID)
 	}
 	return duty.AfterInterval
 }
 
-// readControl reads the maintenance state and the move. A pod claims nothing until this has
-// succeeded once.
+// readControl reads that state. A pod claims nothing until this has succeeded once.
 func (pod *Pod) readControl(ctx context.Context) error {
 	call, cancel := context.WithTimeout(ctx, pod.opts.SessionTTL/2)
 	defer cancel()
-	maintenance, move, err := records.ReadMaintenance(call, pod.client)
-	if err != nil {
-		if ctx.Err() == nil {
-			pod.markStoreDown(err)
-		}
-		return err
+	changed, err := pod.filter.Read(call)
+	if err != nil && ctx.Err() == nil {
+		pod.store.Failed(err)
 	}
-
-	pod.logMove(ctx, pod.shared.move.Swap(move), move)
-	old := pod.shared.maintenance.Swap(&maintenance)
-	if old != nil && !reflect.DeepEqual(*old, maintenance) {
-		pod.inbox.call(func(now clock.Reading) {
+	if changed {
+		pod.loop.Post(func(now clock.Reading) {
 			pod.checkOverrides(now)
-			pod.publishStatus()
-			pod.fleet.sessions.RequestHeartbeat() // confirms the change
+			pod.publishStatus(new(pod.plan.Load()), now)
+			pod.sessions.RequestHeartbeat() // confirms the change
 		})
-		pod.shared.idle.end(pod.clock.Now().Mono)
+		pod.finder.EndIdle(pod.clock.Now())
 	}
-	return nil
-}
-
-// onHold reports whether the pod must start no runs from the queue, except possibly those of
-// monitoring jobs (R36).
-func (pod *Pod) onHold(queue string) bool {
-	maintenance := pod.shared.maintenance.Load()
-	if maintenance == nil || maintenance.Cordoned(pod.opts.Name) {
-		return true
-	}
-	return len(maintenance.Holds) > 0 && maintenance.OnHold(queue, pod.clock.StoreTime())
-}
-
-// isCordoned reports whether the pod with the given session obeys a cordon.
-func (pod *Pod) isCordoned(session string) bool {
-	cordoned := func(peer *fleet.Peer) bool { return peer.ID == session && peer.Status.Cordoned }
-	return pod.fleet.view != nil && slices.ContainsFunc(pod.fleet.view.All, cordoned)
-}
-
-// addMaintenance adds the holds, the cordon and the overrides that the pod obeys to its heartbeat.
-func (pod *Pod) addMaintenance(info *fleet.Info) {
-	maintenance, now := pod.shared.maintenance.Load(), pod.clock.StoreTime()
-	info.Held = slices.DeleteFunc(slices.Clone(pod.opts.Queues), func(queue string) bool { return !maintenance.OnHold(queue, now) })
-	info.HeldStrictly = slices.DeleteFunc(slices.Clone(info.Held), func(queue string) bool { return !maintenance.OnStrictHold(queue, now) })
-	info.Cordoned = maintenance.Cordoned(pod.opts.Name)
-	info.Overrides = new(pod.shared.obeyedOverrides.Load())
-	info.Full = info.Full || info.Cordoned // pods of every version bypass a full pod
-}
-
-// finishingQueues returns the queues in which the pod still has runs that a hold or a cordon would
-// not let start, for core.Pod.Finishing. Only the event loop may call it.
-func (pod *Pod) finishingQueues() (queues []string) {
-	maintenance := pod.shared.maintenance.Load()
-	if maintenance == nil || len(maintenance.Holds) == 0 && !maintenance.Cordoned(pod.opts.Name) {
-		return nil
-	}
-	// A handler can outlast its claim, and a claim lasts until the outcome is stored.
-	classes := maps.Clone(pod.runs.byClass)
-	for _, held := range pod.runs.byClaim {
-		classes = lazymap.Set(classes, held.class, 1)
-	}
-	for class, runs := range classes {
-		if runs > 0 && pod.holdsBackClass(class) {
-			queues = append(queues, class.queue)
-		}
-	}
-	slices.Sort(queues)
-	return slices.Compact(queues)
+	return err
 }

@@ -13,7 +13,7 @@ import (
 func (job *heldJob) eventTime(p *plan.Plan, now clock.Reading) clock.Micros {
 	if job.writeBy == 0 {
 		job.writeBy = now.Store
-		if event := &job.events[0]; event.Type == step.EventFinished && !job.spec.Ordered {
+		if event := &job.events[0]; event.Type == step.EventFinished && !job.Spec.Ordered {
 			// Time spent in the inbox counts towards the window.
 			job.writeBy = min(job.writeBy, event.At) + p.BatchWindow()
 		}
@@ -22,21 +22,21 @@ func (job *heldJob) eventTime(p *plan.Plan, now clock.Reading) clock.Micros {
 			job.writeBy = max(now.Store, min(job.writeBy, beforeNextFire))
 		}
 	}
-	return min(job.writeBy, queuedRunDue(&job.state, now.Store))
+	return min(job.writeBy, queuedRunDue(&job.State, now.Store))
 }
 
 // blockedFireDue returns the due time of the job's next fire time, if the pod must write the job's
 // pending events before it can claim that fire time. Otherwise it returns 0.
 func (job *heldJob) blockedFireDue() clock.Micros {
 	switch event := &job.events[0]; {
-	case job.state.Mode != step.ModeEnabled:
+	case job.State.Mode != step.ModeEnabled:
 		return 0
-	case job.spec.AfterCompletion() && event.Type == step.EventFinished:
-		return event.At + job.spec.Period()
-	case job.state.Cursor == 0 || job.spec.Overlap == jobdef.OverlapAllow:
+	case job.Spec.AfterCompletion() && event.Type == step.EventFinished:
+		return event.At + job.Spec.Period()
+	case job.State.Cursor == 0 || job.Spec.Overlap == jobdef.OverlapAllow:
 		return 0
 	}
-	return job.spec.DueAt(job.state.Cursor)
+	return job.Spec.DueAt(job.State.Cursor)
 }
 
 // queuedRunDue returns when the first waiting run or backfill of a job can start once the job's

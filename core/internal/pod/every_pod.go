@@ -1,91 +1,89 @@
 package pod
 
 import (
-	"bytes"
 	"context"
+	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/eventloop"
+	"github.com/belfry-io/belfry/core/internal/finder"
+	"github.com/belfry-io/belfry/core/internal/outbox"
 	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// eligiblePods returns the sessions of the pods that can run an every-pod job. Those pods have the
-// job's queue, handler and labels, and are not draining. The result can include a pod whose death
-// has not been detected yet; that pod's run is later recorded as lost.
-func (pod *Pod) eligiblePods(spec *jobdef.Spec) []string {
-	var sessions []string
-	if pod.fleet.view == nil {
-		return nil
-	}
-	capability := spec.Capability()
-	for _, p := range pod.fleet.view.Eligible {
-		if p.Status.CanRun(&spec.Job) && p.Status.HasHandler(capability) {
-			sessions = append(sessions, p.ID)
-		}
-	}
-	return sessions
+// everyPod tracks the runs of every-pod jobs that other pods assign to this one (R26).
+type everyPod struct {
+	session *ownSession
+	loop    *eventloop.Loop
+	request func(context.Context, outbox.Request) (outbox.Reply, error)
+
+	// accepted holds when the pod has accepted each claim. Without it, a stale read could start a finished run again.
+	accepted map[string]time.Duration
+	rollouts sync.Map // ids of the jobs that watchRollouts polls
 }
 
-// hasAssignedRun reports whether the job has a run that is assigned to this pod and not yet
-// accepted.
-func (pod *Pod) hasAssignedRun(job *heldJob) bool {
-	return slices.ContainsFunc(job.state.Runs, func(r step.Run) bool { return pod.assignedToSelf(&r) })
+const (
+	acceptedRetention = 2 * time.Minute // much longer than a read can be stale
+	maxAccepted       = 1000            // size at which expired entries are removed
+)
+
+func (e *everyPod) accept(claim string, now time.Duration) {
+	if len(e.accepted) >= maxAccepted {
+		maps.DeleteFunc(e.accepted, func(_ string, since time.Duration) bool { return now-since > acceptedRetention })
+	}
+	e.accepted[claim] = now
 }
 
-func (pod *Pod) assignedToSelf(run *step.Run) bool {
-	if !run.WaitsFor(pod.session.id) {
+// isAssigned reports whether a run is assigned to this pod and not yet accepted.
+func (e *everyPod) isAssigned(run *step.Run) bool {
+	if !run.WaitsFor(e.session.id) {
 		return false
 	}
-	_, known := pod.runs.adopted[run.Claim]
+	_, known := e.accepted[run.Claim]
 	return !known
+}
+
+func (e *everyPod) hasAssignedRun(job *finder.Job) bool {
+	return slices.ContainsFunc(job.State.Runs, func(r step.Run) bool { return e.isAssigned(&r) })
 }
 
 // startAssignedRuns starts the runs that other pods assigned to this one.
 func (pod *Pod) startAssignedRuns(job *heldJob, now clock.Reading) {
-	if job.spec.Rev != job.state.SpecRev { // the cached definition may hold an outdated payload
-		if pod.hasAssignedRun(job) {
-			pod.fetch([]string{job.rec.Key})
+	if job.Spec.Rev != job.State.SpecRev { // the cached definition may hold an outdated payload
+		if pod.everyPod.hasAssignedRun(job.Job) {
+			pod.finder.Fetch([]string{job.Rec.Key}, nil)
 		}
 		return
 	}
-	for i := range job.state.Runs {
-		switch run := &job.state.Runs[i]; {
-		case !pod.assignedToSelf(run): // not this pod's run, or already accepted
+	for i := range job.State.Runs {
+		switch run := &job.State.Runs[i]; {
+		case !pod.everyPod.isAssigned(run): // not this pod's run, or already accepted
 		case run.Retired != nil || run.Cancel != "":
-			pod.runs.adopted.add(run.Claim, now.Mono)
+			pod.everyPod.accept(run.Claim, now.Mono)
 			job.events = append(job.events, returnedEvent(run.Claim))
-		case pod.handlers[job.spec.HandlerName()] != nil:
-			pod.runs.adopted.add(run.Claim, now.Mono)
+		case pod.filter.HasHandler(job.Spec.HandlerName()):
+			pod.everyPod.accept(run.Claim, now.Mono)
 			pod.start(job, *run, pod.session.id, now)
 		}
 	}
 }
 
-// hasAssignedRunIn reports whether a record has a run that is assigned to session and not yet
-// accepted. The sweep uses it to find such runs when the change notification was lost.
-func hasAssignedRunIn(record *storetype.Record, session string) bool {
-	broadcast := record.Version != 0 && clock.FromTime(record.Due)%clock.Millisecond == step.BroadcastMark
-	if !broadcast || !bytes.Contains(record.State, []byte(session+"."+step.AssignedClaimMark)) {
-		return false
-	}
-	state, err := step.DecodeState(record.State)
-	return err == nil && slices.ContainsFunc(state.Runs, func(run step.Run) bool { return run.WaitsFor(session) })
-}
-
 // watchRollouts polls a job until its rollouts are complete. An older pod does not know rollouts,
 // so when it ends the last live run it leaves the record without the due time that they need.
-func (pod *Pod) watchRollouts(id string) {
-	if _, watched := pod.rollouts.LoadOrStore(id, true); watched {
+func (e *everyPod) watchRollouts(id string) {
+	if _, watched := e.rollouts.LoadOrStore(id, true); watched {
 		return
 	}
-	pod.tasks.Go(func() {
-		defer pod.rollouts.Delete(id)
-		for done := false; !done && pod.base.Err() == nil; {
-			clock.Sleep(pod.base, pod.opts.SessionTTL/2)
-			ctx, cancel := context.WithTimeout(pod.base, pod.opts.SessionTTL)
-			reply, err := pod.host.Request(ctx, Request{Verb: "wake", Job: id, Event: step.Event{Type: step.EventWake}})
+	ttl := e.session.ttl.Duration()
+	e.loop.Go(func(ctx context.Context) {
+		defer e.rollouts.Delete(id)
+		for done := false; !done && ctx.Err() == nil; {
+			clock.Sleep(ctx, ttl/2)
+			call, cancel := context.WithTimeout(ctx, ttl)
+			reply, err := e.request(call, outbox.Request{Verb: "wake", Job: id, Event: step.Event{Type: step.EventWake}})
 			done = err == nil && len(reply.Before.Rollouts) == 0
 			cancel()
 		}

@@ -24,18 +24,18 @@ type listingRequests struct {
 
 // podsStale implements step.Env.PodsStale (R26). The view is stale unless it has a listing that began
 // after this pod read the trigger.
-func (pod *Pod) podsStale(job *heldJob, fire clock.Micros) bool {
+func (job *heldJob) podsStale(view *fleet.View, fire clock.Micros) bool {
 	request, known := job.listings.byFire[fire]
-	return !known || !pod.fleet.view.ListedAfter(request)
+	return !known || !view.ListedAfter(request)
 }
 
 // requestListing requests a listing for the job's waiting triggers. Each trigger keeps its first
 // request, so that a stream of new triggers cannot starve it.
-func (pod *Pod) requestListing(job *heldJob, now clock.Reading) {
-	next := sync.OnceValue(pod.fleet.sessions.RequestListing)
+func (job *heldJob) requestListing(sessions *fleet.SessionManager, now clock.Reading) {
+	next := sync.OnceValue(sessions.RequestListing)
 	listings := map[clock.Micros]fleet.ListingRequest{}
-	for i := range job.state.Runs {
-		run := &job.state.Runs[i]
+	for i := range job.State.Runs {
+		run := &job.State.Runs[i]
 		if !run.Fresh() {
 			continue
 		}
@@ -50,14 +50,7 @@ func (pod *Pod) requestListing(job *heldJob, now clock.Reading) {
 }
 
 // awaitListing queues a job whose next claim lacks only a listing.
-func (pod *Pod) awaitListing(job *heldJob, now clock.Reading) {
-	pod.plan.SetTimer(&job.entry, now.Store+listingRecheck)
-	pod.plan.Reserve(&job.entry, plan.Reservation{Reason: plan.ForListing, Until: job.listings.latest + listingKeepsWorker})
-}
-
-// resumeAfterListing steps the jobs that have kept a worker, because the pod has a new view.
-func (pod *Pod) resumeAfterListing(now clock.Reading) {
-	for job := range pod.plan.Owners(plan.ForListing) {
-		pod.plan.SetTimer(&jobOf(job).entry, now.Store)
-	}
+func (job *heldJob) awaitListing(p *plan.Plan, now clock.Reading) {
+	p.SetTimer(&job.entry, now.Store+listingRecheck)
+	p.Reserve(&job.entry, plan.Reservation{Reason: plan.ForListing, Until: job.listings.latest + listingKeepsWorker})
 }

@@ -1,11 +1,11 @@
 package pod
 
 import (
-	"slices"
+	"context"
 
-	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/feed"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/plan"
@@ -35,7 +35,7 @@ func (pod *Pod) requestSlot(job *heldJob, env *step.Env, now clock.Reading) bool
 			return true
 		}
 		if waiting.Park = pod.shouldPark(job); waiting.Park {
-			if _, effects := step.Apply(job.spec, job.state, job.events, waiting); effects.Queue == keyspace.WaitingQueue {
+			if _, effects := step.Apply(job.Spec, job.State, job.events, waiting); effects.Queue == keyspace.WaitingQueue {
 				pod.releaseSlot(job)
 				*env = waiting
 				return true
@@ -58,28 +58,28 @@ func (pod *Pod) requestSlot(job *heldJob, env *step.Env, now clock.Reading) bool
 
 // reservation describes the worker that a job keeps for its slot request.
 func (job *heldJob) reservation(reason plan.Reason, now, until clock.Micros) plan.Reservation {
-	return plan.Reservation{Reason: reason, From: min(job.due, now), Until: until, Turn: job.turn != nil}
+	return plan.Reservation{Reason: reason, From: min(job.Due, now), Until: until, Turn: job.turn != nil}
 }
 
 // slotRequest returns the request for the run that the job would claim if it had a slot, or nil.
 func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) *slots.Request {
 	inOrder := job.aheadOfOrder() || !pod.plan.Backlogged()
-	if !job.spec.WaitsInLane() && job.rec.Queue != keyspace.WaitingQueue && inOrder && pod.slots.Budget(job.spec.Group, pod.slotSupply(now)) > 0 {
+	if !job.Spec.WaitsInLane() && job.Rec.Queue != keyspace.WaitingQueue && inOrder && pod.slots.Budget(job.Spec.Group, pod.slotSupply(now)) > 0 {
 		env.Free = 1
 	}
 	if env.Free == 0 {
 		return nil
 	}
-	_, effects := step.Apply(job.spec, job.state, job.events, env)
+	_, effects := step.Apply(job.Spec, job.State, job.events, env)
 	if len(effects.Start) == 0 {
 		return nil
 	}
 
-	request := &slots.Request{Group: job.spec.Group, Job: job.spec.ID, Limits: semaphore.OwnLimitsOf(&job.spec.Job)}
-	request.Since = effects.Start[0].DueAt(job.spec)
-	if job.spec.WaitsInLane() {
-		label := lane.LabelOf(job.spec)
-		request.Since = label.SlotOrder(job.state.TaskDue(job.spec))
+	request := &slots.Request{Group: job.Spec.Group, Job: job.Spec.ID, Limits: semaphore.OwnLimitsOf(&job.Spec.Job)}
+	request.Since = effects.Start[0].DueAt(job.Spec)
+	if job.Spec.WaitsInLane() {
+		label := lane.LabelOf(job.Spec)
+		request.Since = label.SlotOrder(job.State.TaskDue(job.Spec))
 	}
 	job.describeWaiter(request)
 	return request
@@ -88,12 +88,12 @@ func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) *slot
 // slotSupply returns how many slots the pod can use for jobs. A pod whose workers are busy with short
 // tasks can use one, because the job will get the next worker.
 func (pod *Pod) slotSupply(now clock.Reading) slots.Supply {
-	load, lastTurn := pod.plan.Load(), pod.lanes.Activity().LastTurn
+	load, lastTurn := pod.plan.Load(), pod.feed.Activity().LastTurn
 	supply := slots.Supply{Workers: load.Claimable}
-	if pod.lanes.waiting() && now.Mono-lastTurn < slots.Reservation {
+	if pod.feed.Waiting() && now.Mono-lastTurn < slots.Reservation {
 		supply.Workers = max(supply.Workers, 1)
 	}
-	if pod.lanes.waiting() || load.JobsWait {
+	if pod.feed.Waiting() || load.JobsWait {
 		supply.LastWorker = max(lastTurn, load.LastClaim)
 	}
 	return supply
@@ -102,15 +102,15 @@ func (pod *Pod) slotSupply(now clock.Reading) slots.Supply {
 // shouldPark reports whether a job that needs a slot must go to its lane instead of requesting the
 // slot (R28).
 func (pod *Pod) shouldPark(job *heldJob) bool {
-	if !job.spec.MayPark() {
+	if !job.Spec.MayPark() {
 		return false
 	}
-	label := lane.LabelOf(job.spec)
-	othersParked := pod.lanes.Tracks(label.Lane())
+	label := lane.LabelOf(job.Spec)
+	othersParked := pod.feed.Tracks(label.Lane())
 	if job.slot.Pending() {
 		return job.slot.Refused() && !job.slot.MayBeGranted() && othersParked
 	}
-	return othersParked || pod.slots.Requests(job.spec.Group) >= simswitch.MaxHeldWaiters
+	return othersParked || pod.slots.Requests(job.Spec.Group) >= simswitch.MaxHeldWaiters
 }
 
 // keepsWaiting reports whether a job that waits for a slot needs no write, because its record
@@ -120,8 +120,8 @@ func (job *heldJob) keepsWaiting(env *step.Env, effects *step.Effects) bool {
 		return false
 	}
 	onlyWaits := len(job.events)+len(job.runs) == 0
-	heldLongEnough := job.state.Holder == env.Self && job.due > env.Now+step.GroupWait/2
-	return onlyWaits && heldLongEnough && job.due <= effects.Due
+	heldLongEnough := job.State.Holder == env.Self && job.Due > env.Now+step.GroupWait/2
+	return onlyWaits && heldLongEnough && job.Due <= effects.Due
 }
 
 // releaseSlot withdraws the job's slot request, and gives up the slot or the worker that it has kept.
@@ -135,7 +135,7 @@ func (pod *Pod) releaseSlot(job *heldJob) {
 // workers that need not wait any longer.
 func (pod *Pod) handleSlotAnswers(now clock.Reading) {
 	for answer := range pod.slots.Answers {
-		if job := pod.jobs.byKey[keyspace.JobPrefix+answer.Job]; job != nil && job.slot == answer.Request {
+		if job := pod.jobs[keyspace.JobPrefix+answer.Job]; job != nil && job.slot == answer.Request {
 			pod.handleSlotAnswer(job, answer.Outcome, now)
 		}
 	}
@@ -155,7 +155,7 @@ func (pod *Pod) handleSlotAnswer(job *heldJob, outcome slots.Outcome, now clock.
 	case slots.Granted:
 		pod.plan.Release(&job.entry, plan.ForSlotRequest, plan.ForSlot)
 		if job.turn != nil {
-			pod.lanes.Grant(job.turn)
+			pod.feed.Grant(job.turn)
 		} else {
 			pod.requeue(job, now)
 		}
@@ -169,7 +169,7 @@ func (pod *Pod) handleSlotAnswer(job *heldJob, outcome slots.Outcome, now clock.
 		}
 	case slots.Expired:
 		if canStep {
-			pod.plan.Wait(&job.entry, job.spec, plan.Worker, min(job.due, now.Store))
+			pod.plan.Wait(&job.entry, job.Spec, plan.Worker, min(job.Due, now.Store))
 		}
 	}
 }
@@ -181,11 +181,11 @@ func (pod *Pod) freeKeptWorker(job *heldJob) {
 	if t == nil || t.Stage() != dispatch.Held {
 		return
 	}
-	if job.spec.Payload.Len()*pod.lanes.Count(dispatch.Refused) > maxRefusedBytes {
-		job.spec = withoutPayload(job.spec)
+	if job.Spec.Payload.Len()*pod.feed.Count(dispatch.Refused) > maxRefusedBytes {
+		job.Spec = feed.WithoutPayload(job.Spec)
 		t.Unload()
 	}
-	pod.lanes.Refuse(t)
+	pod.feed.Refuse(t)
 }
 
 // maxRefusedBytes bounds the payloads of the tasks that wait for group slots, within a small factor.
@@ -193,36 +193,12 @@ const maxRefusedBytes = 1 << 20
 
 // syncSlots sends the writes that the groups and the queues' rates need.
 func (pod *Pod) syncSlots(now clock.Reading) {
-	conditions := slots.Conditions{Supply: pod.slotSupply(now), RoundTrip: pod.plan.RoundTrip()}
-	if conditions.MayWrite = pod.session.id != "" && pod.server.known && !pod.server.blocked; pod.fleet.view != nil {
-		conditions.Pods = len(pod.fleet.view.All)
-	}
+	mayWrite := pod.session.id != "" && pod.store.Known() && !pod.store.Blocked()
+	conditions := slots.Conditions{Supply: pod.slotSupply(now), MayWrite: mayWrite, RoundTrip: pod.plan.RoundTrip(), Pods: pod.fleet.size()}
 	for _, batch := range pod.slots.Sync(conditions) {
-		pod.tasks.Go(func() {
-			err := pod.groups.write(pod.base, batch)
-			pod.inbox.call(func(clock.Reading) { pod.slots.Handle(batch, err) })
+		pod.loop.Go(func(ctx context.Context) {
+			err := pod.groups.write(ctx, batch)
+			pod.loop.Post(func(clock.Reading) { pod.slots.Handle(batch, err) })
 		})
-	}
-}
-
-// releaseWaitingJobs lets pods with free workers take the jobs that wait for group slots, if long runs
-// occupy this pod. The next step of each job makes its entry due again, and names its taker.
-func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
-	if !pod.plan.MayClaim() || pod.slotSupply(now).Workers > 0 {
-		return
-	}
-	queued := func(run step.Run) bool { return run.Claim == "" && run.Due <= now.Store }
-	for _, job := range pod.jobs.byKey {
-		if job.slot == nil || job.turn != nil || job.awaitsStore() || !slices.ContainsFunc(job.state.Runs, queued) {
-			continue
-		}
-		for peer := range pod.admission.HealthyPeers(admission.ClassOf(job.spec)) {
-			if peer.Status.Free > 0 {
-				job.taker = peer.ID
-				pod.releaseSlot(job)
-				pod.plan.SetTimer(&job.entry, now.Store)
-				break
-			}
-		}
 	}
 }

@@ -7,30 +7,23 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/slots"
-	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // groupRecords performs the store calls for package slots. Any goroutine may use it, except for expire.
 type groupRecords struct {
-	member   string
-	client   *storeio.Client
-	sessions *fleet.SessionManager
-	shared   *sharedState
-	timeout  time.Duration
-	found    func(name string) // passes a group with an entry of this pod to slots.Table.Found
+	member  string
+	client  *storeio.Client
+	status  *Status
+	timeout time.Duration
+	found   func(name string) // passes a group with an entry of this pod to slots.Table.Found
 
 	idle map[string]uint64 // the versions of the records that looked idle in the previous pass of expire
-}
-
-func (g *groupRecords) liveness(session string) step.Liveness {
-	return g.sessions.LivenessIn(g.shared.view.Load(), session)
 }
 
 func (g *groupRecords) write(ctx context.Context, batch *slots.Batch) error {
@@ -42,7 +35,7 @@ func (g *groupRecords) write(ctx context.Context, batch *slots.Batch) error {
 	}
 	return g.update(ctx, keys, func(i int, rec *storetype.Record, move *meta.Move) (*storetype.Op, error) {
 		now := g.client.Clock.Now()
-		env := slots.Env{Now: now.Store, Move: move, Alive: g.liveness, Suspected: g.shared.view.Load().Suspected}
+		env := slots.Env{Now: now.Store, Move: move, Alive: g.status.Liveness, Suspected: g.status.finder.View().Suspected}
 		if !g.client.Clock.Synced() { // delayed heartbeats can pull the estimate behind a correct wall clock
 			env.ClockLag = max(0, min(now.Skew(), clock.Second))
 		}
@@ -51,7 +44,7 @@ func (g *groupRecords) write(ctx context.Context, batch *slots.Batch) error {
 }
 
 func (g *groupRecords) update(ctx context.Context, keys []string, change func(int, *storetype.Record, *meta.Move) (*storetype.Op, error)) error {
-	return g.client.Update(ctx, storeio.Update{Keys: keys, Guard: storeio.SharedByFleets, Server: g.shared.serverName, Change: change})
+	return g.client.Update(ctx, storeio.Update{Keys: keys, Guard: storeio.SharedByFleets, Server: g.status.Store.Server, Change: change})
 }
 
 // list reports the groups that have an entry of this pod, and yields the idle records of each page.
@@ -66,7 +59,7 @@ func (g *groupRecords) list(ctx context.Context, read storeio.ReadFunc[storetype
 			case err != nil: // left to a pod that can read it
 			case group.Member(g.member).Pod != "":
 				g.found(strings.TrimPrefix(page[i].Key, keyspace.GroupPrefix))
-			case group.Idle(g.client.Clock.StoreTime(), g.liveness):
+			case group.Idle(g.client.Clock.StoreTime(), g.status.Liveness):
 				unused = append(unused, page[i])
 			}
 		}
@@ -77,7 +70,7 @@ func (g *groupRecords) list(ctx context.Context, read storeio.ReadFunc[storetype
 // findRestored reports the entries of this pod after the store may have lost commits. A rollback can
 // restore a slot or a request, which would block its group.
 func (g *groupRecords) findRestored(ctx context.Context) {
-	g.list(ctx, untilAnswered(g.client.Store.List, g.timeout, g.sessions.Interval()), func([]storetype.Record) {})
+	g.list(ctx, storeio.UntilAnswered(g.client.Store.List, g.timeout, g.status.sessions.Interval()), func([]storetype.Record) {})
 }
 
 // groupExpiryInterval is how long a group's record must stay unchanged before it is removed. An

@@ -1,10 +1,8 @@
 package pod
 
 import (
-	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/slots"
 )
 
@@ -17,7 +15,7 @@ func (job *heldJob) describeWaiter(request *slots.Request) {
 		return
 	}
 	request.Waiter = jobWaiter{job}
-	request.Series = job.rec.Key
+	request.Series = job.Rec.Key
 	request.Recurs = true
 	request.Budgeted = true
 }
@@ -42,15 +40,3 @@ func (jobWaiter) Outranked() bool                { return false }
 func (jobWaiter) Gone() bool                     { return false }
 func (jobWaiter) HasSuccessor(clock.Micros) bool { return false }
 func (jobWaiter) SuccessorHasWorker() bool       { return false }
-
-// isIdleHelper implements slots.Config.IdleHelper.
-func (pod *Pod) isIdleHelper(session string, request *slots.Request) bool {
-	if job := pod.jobs.byKey[keyspace.JobPrefix+request.Job]; job != nil {
-		for peer := range pod.admission.HealthyPeers(admission.ClassOf(job.spec)) {
-			if peer.ID == session {
-				return !peer.Status.Backlog
-			}
-		}
-	}
-	return false
-}

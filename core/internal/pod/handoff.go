@@ -2,13 +2,10 @@ package pod
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/admission"
-	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -17,29 +14,17 @@ import (
 // broadcasts the change. The retry then starts on time, instead of waiting for a sweep (R46).
 func (pod *Pod) handOffRetry(job *heldJob, pending *change, now clock.Reading) {
 	effects := &pending.effects
-	if len(effects.Retries) == 0 || len(pending.state.Runs) != 1 || effects.Queue != "" || job.spec.WaitsInLane() {
+	if len(effects.Retries) == 0 || len(pending.state.Runs) != 1 || effects.Queue != "" || job.Spec.WaitsInLane() {
 		return
 	}
 	run := &pending.state.Runs[0]
-	if run.Due != effects.Due || !admission.Applies(job.spec) || !pod.admission.PrefersOther(job.spec, run) {
+	if run.Due != effects.Due || !admission.Applies(job.Spec) || !pod.admission.PrefersOther(job.Spec, run) {
 		return
 	}
-	assigned := pod.fleet.assigner.ForBucket(job.spec.QueueName(), assign.BucketOf(run.Due)).RankOf(job.rec.Stripe, pod.session.id) == 0
-	if assigned || pod.keepsEntry(run.Due, now.Store) {
-		pending.handOffTo(pod.takerOf(job.spec, run))
+	assigned := pod.holder.isAssigned(job.Spec.QueueName(), job.Rec.Stripe, run.Due)
+	if assigned || pod.holder.keepsEntry(run.Due, now.Store) {
+		pending.handOffTo(pod.feed.TakerOf(job.Spec, run))
 	}
-}
-
-// takerOf returns the session to which this pod leaves a run, or "" if there is none.
-func (pod *Pod) takerOf(spec *jobdef.Spec, run *step.Run) string {
-	return pod.fleet.view.TakerOf(&fleet.Handover{
-		From:     pod.session.id,
-		Queue:    spec.QueueName(),
-		Handler:  spec.QualifiedHandler(),
-		Group:    spec.Group,
-		Key:      keyspace.JobPrefix + spec.ID,
-		FailedOn: run.FailedOn(),
-	})
 }
 
 // handOffWaitingJob passes a job to the pod that releaseWaitingJobs has chosen, unless this pod has
@@ -67,4 +52,26 @@ func namesHolder(record *storetype.Record, session string) bool {
 	}
 	state, err := step.DecodeState(record.State)
 	return err == nil && state.Holder == session
+}
+
+// releaseWaitingJobs lets pods with free workers take the jobs that wait for group slots, if long runs
+// occupy this pod. The next step of each job makes its entry due again, and names its taker.
+func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
+	if !pod.plan.MayClaim() || pod.slotSupply(now).Workers > 0 {
+		return
+	}
+	queued := func(run step.Run) bool { return run.Claim == "" && run.Due <= now.Store }
+	for _, job := range pod.jobs {
+		if job.slot == nil || job.turn != nil || job.awaitsStore() || !slices.ContainsFunc(job.State.Runs, queued) {
+			continue
+		}
+		for peer := range pod.admission.HealthyPeers(admission.ClassOf(job.Spec)) {
+			if peer.Status.Free > 0 {
+				job.taker = peer.ID
+				pod.releaseSlot(job)
+				pod.plan.SetTimer(&job.entry, now.Store)
+				break
+			}
+		}
+	}
 }

@@ -2,162 +2,138 @@ package pod
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/plan"
-	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/core/internal/runnable"
+	"github.com/belfry-io/belfry/core/internal/runner"
 	"github.com/belfry-io/belfry/internal/base/backloghint"
 )
 
-// sessionHooks returns the functions through which the session manager reaches the event loop.
-func (pod *Pod) sessionHooks() fleet.Hooks {
-	// By the first heartbeat, the store's time is known.
-	started := sync.OnceValue(func() clock.Micros { return pod.clock.Now().Store })
-	handlers := jobdef.WithCapabilities(slices.Sorted(maps.Keys(pod.handlers)))
-	return fleet.Hooks{
-		Self:         func() fleet.Info { return pod.describe(started(), handlers) },
-		OnStoreError: pod.markStoreDown,
-		OnWrongClock: func(err error) { pod.host.Emit(Event{Kind: EventClock, Err: err}) },
-		OnPeerDeath:  func(session string, err error) { pod.host.Emit(Event{Kind: EventPod, Session: session, Err: err}) },
-		OnView: func(v *fleet.View) {
-			pod.inbox.call(func(now clock.Reading) { pod.setView(v, now) })
-		},
-		OnServer: func(server, epoch string) {
-			pod.inbox.call(func(now clock.Reading) { pod.noteServer(server, epoch, now) })
-		},
-		OnOpen: func(session storetype.Session) {
-			pod.inbox.call(func(now clock.Reading) {
-				pod.newSession(session, now) // first, so that a listener can already take a lock
-				pod.host.Emit(Event{Kind: EventSession, Session: session.ID})
-			})
-		},
-		OnLost: func(session string, err error) {
-			pod.inbox.call(func(now clock.Reading) {
-				pod.loseSession(session, err, now)
-				pod.host.Emit(Event{Kind: EventSession, Session: session, Err: err})
-			})
-		},
-	}
+// A heartbeat holds what the event loop contributes to the pod's heartbeats.
+type heartbeat struct {
+	opts     *Options
+	clock    *clock.Clock
+	handlers []string
+	started  clock.Micros // set by the first heartbeat, when the store's time is known
+
+	status   atomic.Pointer[podStatus]
+	flows    fleet.FlowMeter
+	activity activityLog
 }
 
-// describe returns the contents of the pod's next heartbeat.
-func (pod *Pod) describe(started clock.Micros, handlers []string) fleet.Info {
+// A podStatus is a snapshot of the event loop's state.
+type podStatus struct {
+	urgentStatus
+
+	running    int
+	busySince  clock.Micros
+	finishing  []string // see core.Pod.Finishing
+	isolating  bool
+	neededHelp clock.Micros
+}
+
+// An urgentStatus is the part of a podStatus whose changes the other pods must learn of at once.
+type urgentStatus struct {
+	full, backlog bool         // see fleet.Info
+	claimsUntil   clock.Micros // 0 if the pod is not draining
+	admission     *admission.Status
+	overrides     uint64 // the version that the pod obeys
+}
+
+// describe returns the contents of the pod's next heartbeat. Only the session manager may call it.
+func (h *heartbeat) describe() fleet.Info {
+	now := h.clock.StoreTime()
+	h.started = cmp.Or(h.started, now)
+	status := cmp.Or(h.status.Load(), &podStatus{})
 	info := fleet.Info{
-		Started:           started,
-		Version:           pod.opts.Version,
-		Queues:            pod.opts.Queues,
-		Handlers:          handlers,
+		Started:           h.started,
+		Version:           h.opts.Version,
+		Queues:            h.opts.Queues,
+		Handlers:          h.handlers,
 		Features:          jobdef.SupportedFeatures(),
-		Labels:            pod.opts.Labels,
-		Slots:             pod.opts.Concurrency,
-		Free:              pod.opts.Concurrency,
+		Labels:            h.opts.Labels,
+		Slots:             h.opts.Concurrency,
 		Format:            format.Version,
 		AssignmentVersion: assign.Version,
-		ReadLead:          pod.shared.requiredLead(),
-		Sticky:            pod.shared.stickyRequest(),
-		Flows:             pod.self.flows.Read(pod.clock.StoreTime()),
-		Stuck:             *pod.runs.stuck.Load(),
+		Flows:             h.flows.Read(now),
+		Running:           status.running,
+		Free:              h.opts.Concurrency - status.running,
+		Full:              status.full,
+		Backlog:           status.backlog,
+		BusySince:         status.busySince,
+		Draining:          status.claimsUntil != 0,
+		ClaimsUntil:       status.claimsUntil,
+		Finishing:         status.finishing,
+		Isolating:         status.isolating,
+		NeededHelp:        status.neededHelp,
+		Overrides:         new(status.overrides),
 	}
 	info.SetCurrentGeneration()
-	if status := pod.self.published.Load(); status != nil {
-		info.Running = status.busy
-		info.Free -= status.busy
-		info.Full = status.full
-		info.Backlog = status.backlog
-		info.BusySince = status.busySince
-		info.Draining = status.claimsUntil != 0
-		info.ClaimsUntil = status.claimsUntil
-		info.Finishing = status.finishing
+	if status.admission != nil {
 		info.SetFailures(status.admission.Failures)
 		info.Suspects = status.admission.Suspects
-		info.Isolating = status.isolating
-		info.NeededHelp = status.neededHelp
 	}
-	if list := pod.self.activity.published.Load(); list != nil {
+	if list := h.activity.published.Load(); list != nil {
 		info.Activity = *list
 	}
-	pod.addMaintenance(&info)
-	pod.host.Describe(&info)
 	return info
 }
 
-// publishLoad records whether the pod is short of workers. A change of that or of its admission
-// status triggers a heartbeat, so that the other pods learn of it immediately.
-func (pod *Pod) publishLoad(load *plan.Load, now clock.Reading) {
-	noWorker, noBudget := load.Free <= 0, load.NoBudget
-	workWaits := load.JobsWait || pod.lanes.Count(dispatch.Loaded) > 0
-	pod.inbox.awaitingCompletions.Store(noBudget || noWorker && workWaits || pod.lanes.waiting())
-
+// publishStatus updates the snapshot, and requests a heartbeat if its urgent part has changed.
+func (pod *Pod) publishStatus(load *plan.Load, now clock.Reading) {
 	// Briefly waiting for short runs to finish does not make the pod full.
-	jobsStalled := noBudget && load.Behind
-	tasksStalled := noWorker && pod.lanes.stalled(now.Mono) || pod.isolating()
-	full := (jobsStalled || tasksStalled) && pod.session.id != "" && !pod.self.clockOff
-	backlog := pod.lanes.backlogged(now.Mono)
-	if backlog {
+	stalled := load.NoBudget && load.Behind || load.Free <= 0 && pod.feed.Stalled() || pod.feed.Isolating()
+	status := &podStatus{
+		urgentStatus: urgentStatus{
+			full:        stalled && pod.session.id != "" && !pod.session.clockOff,
+			backlog:     pod.feed.Backlogged(),
+			claimsUntil: pod.session.drain.at,
+			admission:   pod.admission.Status(),
+			overrides:   pod.overrides.version,
+		},
+		running:    load.Claimed,
+		finishing:  pod.runs.finishingQueues(pod.filter, pod.runner),
+		isolating:  pod.feed.Isolating(),
+		neededHelp: pod.feed.NeededHelp(),
+	}
+	old := cmp.Or(pod.heartbeat.status.Load(), status)
+	if status.full || status.backlog {
+		status.busySince = cmp.Or(old.busySince, now.Store)
+	}
+	if status.backlog {
 		backloghint.Report()
 	}
-	if pod.self.full != full || pod.self.backlog != backlog {
-		pod.self.full = full
-		pod.self.backlog = backlog
-		pod.self.busySince = cmp.Or(pod.self.busySince, now.Store)
-		if !full && !backlog {
-			pod.self.busySince = 0
+	pod.heartbeat.status.Store(status)
+	if status.urgentStatus != old.urgentStatus {
+		pod.sessions.RequestHeartbeat()
+	}
+}
+
+// finishingQueues returns the queues in which the pod still has runs that a hold or a cordon would not let
+// start. A handler can outlast its claim, and a claim lasts until the outcome is stored.
+func (r heldRuns) finishingQueues(filter *runnable.Filter, calls *runner.Runner) (queues []string) {
+	if !filter.HoldsAny() {
+		return nil
+	}
+	add := func(spec *jobdef.Spec) {
+		if !slices.Contains(queues, spec.QueueName()) && filter.HoldsBack(spec) {
+			queues = append(queues, spec.QueueName())
 		}
-		pod.publishStatus()
-		pod.fleet.sessions.RequestHeartbeat()
 	}
-	if status := pod.admission.Status(); status != pod.self.admission {
-		pod.self.admission = status
-		pod.publishStatus()
-		pod.fleet.sessions.RequestHeartbeat()
+	for _, held := range r {
+		add(held.Spec)
 	}
-}
-
-func (pod *Pod) publishStatus() {
-	pod.self.published.Store(&podStatus{
-		busy:        pod.runs.needingWorkers(),
-		backlog:     pod.self.backlog,
-		busySince:   pod.self.busySince,
-		full:        pod.self.full,
-		claimsUntil: pod.drainState.at,
-		finishing:   pod.finishingQueues(),
-		admission:   pod.admission.Status(),
-		isolating:   pod.isolating(),
-		neededHelp:  pod.neededHelp(pod.lastWake),
-	})
-}
-
-// A selfReport is the status that the pod publishes in its heartbeats.
-type selfReport struct {
-	published atomic.Pointer[podStatus]
-	flows     fleet.FlowMeter
-	activity  activityLog
-	admission *admission.Status // for which the pod has last requested a heartbeat
-	busySince clock.Micros
-	full      bool // all worker slots are in use
-	backlog   bool // see fleet.Info.Backlog
-	clockOff  bool // the pod's clock is unreliable; see clock.Clock.Unreliable
-}
-
-// A podStatus is a snapshot of the pod's status that the event loop passes to the session manager.
-type podStatus struct {
-	busy        int
-	full        bool
-	backlog     bool
-	busySince   clock.Micros
-	claimsUntil clock.Micros // 0 if the pod is not draining
-	finishing   []string     // see core.Pod.Finishing
-	admission   *admission.Status
-	isolating   bool
-	neededHelp  clock.Micros
+	for _, call := range calls.Lingering() {
+		add(call.Spec)
+	}
+	slices.Sort(queues)
+	return queues
 }

@@ -1,13 +1,12 @@
 package pod
 
 import (
-	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
+	"github.com/belfry-io/belfry/core/internal/finder"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/slots"
@@ -18,9 +17,8 @@ import (
 // A heldJob is a job that the pod keeps in memory, either to claim its due-index entry or because
 // it has runs of the job.
 type heldJob struct {
-	rec        storetype.Record // last known record, without Spec and State
-	spec       *jobdef.Spec
-	due        clock.Micros
+	*finder.Job // as last read or written
+
 	events     []step.Event // events that have not been stored yet
 	writeBy    clock.Micros // deadline for writing events
 	runs       []*heldRun
@@ -39,76 +37,16 @@ type heldJob struct {
 
 	entry        plan.Entry
 	waitingSince clock.Micros // since when a job with other business has lacked a worker; 0 if it has not
-
-	state step.State // last because of its size, so that the other fields need few cache lines
 }
 
-// A heldRun is a run that this pod holds.
-type heldRun struct {
-	run             step.Run
-	spec            *jobdef.Spec
-	job             *heldJob
-	slot            *slots.Request
-	class           holdClass      // key in runs.byClass
-	turn            *dispatch.Task // nil unless the run was claimed from a lane
-	claimed         time.Duration  // monotonic time at which the claim was committed
-	session         string         // session under which the run was claimed
-	owner           string         // session named in the record; a renewal updates it to the pod's current session
-	renewedUntil    clock.Micros   // when the claim expires
-	unaccepted      bool           // another pod assigned the run, and the acceptance is not stored yet
-	lost            bool           // recorded as lost; the claim is not renewed, but the outcome can still count
-	brief           bool           // expected to finish at once, so it can share a goroutine with other runs
-	durationUnknown bool           // the job has no recent run to estimate the duration from
-	lastAttempt     bool           // see core.Run.LastAttempt
-	lastSuccess     clock.Micros   // see core.Run.LastSuccess
-	checkpoint      *step.Checkpoint
-	output          tailBuffer
+// heldJobs holds the pod's jobs by their record keys.
+type heldJobs map[string]*heldJob
 
-	// These fields are precomputed from the definition. When thousands of runs start at once,
-	// looking them up in each definition would dominate the cost.
-	due      clock.Micros // when the run should start
-	ready    clock.Micros // see readyAt
-	handler  Handler
-	priority int
-	awaited  bool // the job's next fire time may be waiting for this run to end
-
-	mu          sync.Mutex
-	ctx         context.Context //nolint:containedctx // the handler's context
-	cancel      context.CancelCauseFunc
-	began       bool // the handler has started
-	started     clock.Micros
-	cancelledAt time.Duration // monotonic time at which ctx was cancelled; 0 if it was not
-	done        bool          // the handler has returned
-	abandoned   bool          // the outcome was recorded without waiting for the handler
-
-	end completion // the handler's result; preallocated so that a burst of completions does not allocate
-}
-
-// survivesDisconnect reports whether the run continues while its pod cannot reach the store.
-func (held *heldRun) survivesDisconnect() bool {
-	return held.spec.Disconnect == jobdef.DisconnectContinue
-}
-
-// begun reports whether the handler has started.
-func (held *heldRun) begun() bool {
-	held.mu.Lock()
-	defer held.mu.Unlock()
-	return held.began
-}
-
-// finished reports whether the handler has returned or was abandoned.
-func (held *heldRun) finished() bool {
-	held.mu.Lock()
-	defer held.mu.Unlock()
-	return held.done || held.abandoned
-}
-
-// needsRenewal reports whether the pod must keep renewing the run's claim (R8).
-func (held *heldRun) needsRenewal() bool { return !held.lost && !held.finished() }
-
-// outlivesClaim reports whether the handler is running and may continue without its claim.
-func (held *heldRun) outlivesClaim() bool {
-	return !held.finished() && held.begun() && held.survivesDisconnect()
+func (jobs heldJobs) hold(read *finder.Job) *heldJob {
+	job := &heldJob{Job: read}
+	job.entry.Job = job
+	jobs[read.Rec.Key] = job
+	return job
 }
 
 // A change is a job's state transition that has not been committed yet. It is resent until the
@@ -142,8 +80,8 @@ func returnedEvent(claim string) step.Event {
 // claimableAhead reports whether the entry may be claimed before it is due. The entry must be for
 // the schedule's next fire time, and the job must allow early claims (R10).
 func (job *heldJob) claimableAhead() bool {
-	scheduled := job.state.Mode == step.ModeEnabled && job.state.Cursor != 0
-	return scheduled && job.spec.ClaimsAhead() && job.due == job.spec.DueAt(job.state.Cursor)
+	scheduled := job.State.Mode == step.ModeEnabled && job.State.Cursor != 0
+	return scheduled && job.Spec.ClaimsAhead() && job.Due == job.Spec.DueAt(job.State.Cursor)
 }
 
 // A record's time in the due index may be too early but never too late (R22). With exact times,
@@ -167,15 +105,15 @@ func (job *heldJob) earlyDue(state *step.State, effects *step.Effects) clock.Mic
 	if !claimsOnlyRun || !scheduled || effects.Due == 0 {
 		return 0
 	}
-	if o := job.spec.Overlap; o != jobdef.OverlapSkip && o != jobdef.OverlapQueue {
+	if o := job.Spec.Overlap; o != jobdef.OverlapSkip && o != jobdef.OverlapQueue {
 		return 0 // the other overlap policies are due at the next fire time anyway
 	}
 
-	next := job.spec.DueAt(state.Cursor)
+	next := job.Spec.DueAt(state.Cursor)
 	if next >= effects.Due {
 		return 0
 	}
-	start := max(job.spec.DueAt(effects.Start[0].Fire), effects.Start[0].At)
+	start := max(job.Spec.DueAt(effects.Start[0].Fire), effects.Start[0].At)
 	if next-start < earlyDueMinGap || len(state.Recent) == 0 {
 		return 0
 	}
@@ -187,21 +125,8 @@ func (job *heldJob) earlyDue(state *step.State, effects *step.Effects) clock.Mic
 	return next
 }
 
-// lastRunBrief reports whether the job's last run was shorter than briefRun.
-func (job *heldJob) lastRunBrief() bool {
-	n := len(job.state.Recent)
-	return n > 0 && job.state.Recent[n-1].Duration() < briefRun
-}
-
 // lastRunLong reports whether the job's last run took longer than earlyDueMaxRun.
 func (job *heldJob) lastRunLong() bool {
-	n := len(job.state.Recent)
-	return n > 0 && job.state.Recent[n-1].Duration() > earlyDueMaxRun
-}
-
-// Start implements slots.Run.
-func (held *heldRun) Start() (at clock.Micros, decided bool) {
-	held.mu.Lock()
-	defer held.mu.Unlock()
-	return held.started, held.began || held.done
+	n := len(job.State.Recent)
+	return n > 0 && job.State.Recent[n-1].Duration() > earlyDueMaxRun
 }

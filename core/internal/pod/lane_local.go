@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/finder"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -15,35 +16,27 @@ func (pod *Pod) Expects(op *storetype.Op, effects *step.Effects) bool {
 	if op.Old.Version != 0 || !step.InLane(&op.New) || spec.Group != "" {
 		return false
 	}
-	if spec.OneOff() > pod.clock.StoreTime() || !pod.canRun(spec) {
-		return false
-	}
-
-	view, status := pod.shared.view.Load(), pod.self.published.Load()
-	if view == nil || status == nil || status.full || !pod.shared.scan.active.Load() {
-		return false
-	}
-	return pod.sharedShareOf(spec.QueueName(), spec.QualifiedHandler()).Owns[op.Old.Stripe]
+	status := pod.heartbeat.status.Load()
+	return spec.OneOff() <= pod.clock.StoreTime() && pod.filter.CanRun(spec) && status != nil && !status.full && pod.feed.Owns(spec, op.Old.Stripe)
 }
 
 // Receive passes a task that op has just created to the event loop. If the pod cannot claim the task
 // after all, a scan finds it (R38).
 func (pod *Pod) Receive(op *storetype.Op, version uint64, state *step.State, effects *step.Effects) {
 	effects.Spec.Labels = maps.Clone(effects.Spec.Labels) // the caller may modify its map
-	job := &heldJob{rec: op.New, state: *state, spec: effects.Spec, due: effects.Due}
-	job.rec.Version = version
-	job.rec.Spec = nil
-	job.rec.State = nil
+	job := &finder.Job{Spec: effects.Spec}
+	job.SetRecord(&op.New, state)
+	job.Rec.Version = version
 	server := op.Server
-	pod.inbox.call(func(now clock.Reading) {
-		pod.shared.idle.end(now.Mono)
-		pod.shared.scan.expectEntries()
-		if server == pod.server.name && job.state.Epoch == pod.server.epoch {
-			o := job.loadedObservation(now.Store)
-			if pod.self.backlog {
+	pod.loop.Post(func(now clock.Reading) {
+		pod.finder.EndIdle(now)
+		pod.finder.ExpectTasks()
+		if server == pod.store.Server() && job.State.Epoch == pod.store.Epoch() {
+			o := job.Loaded(now.Store)
+			if pod.feed.Backlogged() {
 				o.Record = nil
 			}
-			pod.lanes.Observe(&o)
+			pod.feed.Observe(&o)
 		}
 	})
 }

@@ -1,10 +1,13 @@
 package pod
 
 import (
+	"context"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/eventloop"
+	"github.com/belfry-io/belfry/core/internal/feed"
+	"github.com/belfry-io/belfry/core/internal/finder"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -12,106 +15,105 @@ import (
 
 const maxLoopSleep = 3 * fleet.HeartbeatInterval / 2 // longer than a heartbeat, which wakes most loops anyway
 
-// loop runs the pod's event loop until stop is closed.
-func (pod *Pod) loop(stop <-chan struct{}) {
+// runLoop runs the pod's event loop until ctx ends.
+func (pod *Pod) runLoop(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var stale staleJobs
 	for {
 		select {
-		case <-stop:
+		case <-ctx.Done():
 			return
-		case <-pod.inbox.wake:
+		case <-pod.loop.Woken():
 		case <-timer.C:
 		}
 
 		now := pod.clock.Now()
 		pod.handleClockRewind(now)
 		pod.plan.Advance(now)
-		pod.lanes.Advance(now)
+		pod.feed.Advance(now)
 		pod.slots.Advance(now)
-		pod.checkOverrides(now)
-		pod.readInbox(now)
-		pod.handleSlotAnswers(now)
-		pod.checkServer(now)
-		pod.refreshStale(&stale)
-		pod.checkClock(now)
-		pod.checkSession(now)
-		pod.checkRuns(now)
-		pod.checkLaneScope(now)
-		pod.checkAdmission(now)
-		pod.preparePlan(now)
-		pod.serveLanes(now)
+
+		pod.receive(now)
+		suspended := pod.checkSession(now)
+		pod.prepare(suspended, now)
+
+		pod.feed.Serve(pod.plan.WorkersForTasks())
 		pod.commitReady(now)
-		pod.serveLanes(now) // again, for the workers that no claim has taken
-		pod.lanes.Flush()
-		pod.publishBacklog(now)
+		pod.feed.Serve(pod.plan.WorkersForTasks()) // again, for the workers that no claim has taken
+		pod.feed.Flush()
 		pod.syncSlots(now)
 
-		wait := pod.sleepTime(now)
-		window := pod.plan.BatchWindow().Duration()
-		pod.inbox.batchWindow.Store(int64(window))
-		pod.inbox.skipWakeFrom.Store(int64(now.Mono + wait - window))
-		timer.Reset(wait)
+		load := pod.plan.Load()
+		pod.finder.SetLoad(finder.Load{Backlog: load.Backlog, Suspended: suspended, TaskBacklog: pod.feed.Backlogged()}, pod.plan.Waiting)
+		pod.publishStatus(&load, now)
+		timer.Reset(pod.sleepTime(&load, now))
 	}
 }
 
-// preparePlan tells the plan what limits the claims, and ends the reservations that have expired.
-func (pod *Pod) preparePlan(now clock.Reading) {
-	conditions := plan.Conditions{ClaimsFrom: pod.server.noClaimsBefore, Stalled: now.Mono-pod.runs.lastProgress > stallThreshold, CPUBound: pod.runs.cpuBound}
-	if pod.claimsSuspended(now) {
+// An inbox holds the frequent messages for the event loop. The others are posted as functions.
+type inbox struct {
+	loop    *eventloop.Loop
+	batches eventloop.Mailbox[*batch]
+	reads   eventloop.Mailbox[*finder.Job]
+	hints   eventloop.Mailbox[storetype.Change]
+}
+
+// maxHints is the maximum number of queued change notifications. Further ones are dropped, and a scan
+// makes up for them.
+const maxHints = 10000
+
+func (in *inbox) read(jobs []*finder.Job) {
+	if len(jobs) > 0 {
+		in.reads.Put(jobs...)
+		in.loop.Wake()
+	}
+}
+
+func (in *inbox) hint(c storetype.Change) {
+	if in.hints.Len() < maxHints {
+		in.hints.Put(c)
+	}
+	in.loop.Wake()
+}
+
+// receive processes what the other goroutines have sent.
+func (pod *Pod) receive(now clock.Reading) {
+	pod.checkOverrides(now)
+	pod.loop.RunPosted(now)
+	for _, b := range pod.inbox.batches.Take() {
+		pod.handleResults(b, now)
+	}
+	pod.runner.Advance(now)
+	for _, result := range pod.runner.Results() {
+		pod.handleRunResult(result, now)
+	}
+	for _, read := range pod.inbox.reads.Take() {
+		pod.handleRecord(read, now)
+	}
+	pod.readChanged(pod.inbox.hints.Take(), now)
+	pod.handleSlotAnswers(now)
+
+	pod.store.Check(now)
+	pod.refreshStale()
+	pod.stopUnrenewedRuns(now)
+}
+
+// prepare tells the parts that choose the next runs what limits them.
+func (pod *Pod) prepare(suspended bool, now clock.Reading) { //nolint:revive // the flag describes the pod
+	scope := feed.Scope{Session: pod.session.id, Store: pod.store.Identity(), Receiving: pod.filter.Move().Incoming()}
+	pod.feed.SetScope(scope, !suspended && pod.session.drain.at == 0 && pod.store.Known())
+
+	pod.admission.SetStuck(pod.runner.Stuck())
+	if suspectsChanged := pod.admission.advance(pod.runs, now); suspectsChanged {
+		pod.feed.Reconsider()
+	}
+	pod.feed.Readmit()
+
+	conditions := plan.Conditions{ClaimsFrom: pod.store.ClaimsFrom(), Stalled: pod.runner.Stalled(), CPUBound: pod.runner.CPUBound()}
+	if suspended {
 		conditions.ClaimsFrom = clock.Never
 	}
 	pod.plan.Prepare(conditions)
-}
-
-// publishBacklog reports the unclaimed entries to the due-index readers, which pause if there are
-// too many.
-func (pod *Pod) publishBacklog(now clock.Reading) {
-	load := pod.plan.Load()
-	pod.shared.behind.Store(load.Behind)
-	pod.shared.overload.Store(load.Overload)
-	pod.shared.chores.Store(int64(load.DueChores))
-	pod.publishLoad(&load, now)
-	for i := range pod.shared.queues {
-		pod.shared.queues[i].waiting.Store(int64(pod.plan.Waiting(i)))
-	}
-}
-
-// readInbox processes the messages in the inbox and publishes the resulting state to the other
-// goroutines.
-func (pod *Pod) readInbox(now clock.Reading) {
-	was := pod.runs.poolProgress
-	pod.runs.poolProgress = pod.runs.dispatcher.workers.progress()
-	if !pod.runs.full || pod.runs.taken != was.taken {
-		pod.runs.lastProgress = now.Mono
-	} else if now.Mono-pod.runs.lastProgress > stallThreshold {
-		pod.returnWaitingRuns(now)
-	}
-
-	messages := pod.inbox.take()
-	for _, f := range messages.calls {
-		f(now)
-	}
-	for i := range messages.batches {
-		pod.handleResults(messages.batches[i], now)
-	}
-	for _, c := range messages.completions {
-		pod.handleCompletion(c, now)
-	}
-	for _, job := range messages.reads {
-		pod.handleRecord(job, now)
-	}
-	if len(messages.hints) > 0 {
-		pod.readChanged(messages.hints, now)
-	}
-	if len(messages.hints) == maxHints {
-		pod.shared.scan.noteGap()
-	}
-
-	pod.publishStatus()
-	pod.shared.grace.Store(int64(pod.plan.Grace()))
-	pod.shared.notClaiming.Store(pod.claimsSuspended(now))
 }
 
 // handleClockRewind shifts all deadlines when the store's time has stepped back. Otherwise each
@@ -119,11 +121,11 @@ func (pod *Pod) readInbox(now clock.Reading) {
 // server with a different clock. For a store without a clock, it can step back when the median of
 // the pods' clocks changes.
 func (pod *Pod) handleClockRewind(now clock.Reading) {
-	last := pod.lastWake
-	pod.lastWake = now
+	last := pod.now
+	pod.now = now
 	back := last.Store + clock.FromDuration(now.Mono-last.Mono) - now.Store
-	if max(back, -back) > idleClockStep {
-		pod.shared.idle.end(now.Mono)
+	if max(back, -back) > 100*clock.Millisecond { // the end of an idle period is no longer known
+		pod.finder.EndIdle(now)
 	}
 	if last.Store == 0 || back < -clock.Second {
 		pod.env.Since = now.Store
@@ -134,114 +136,34 @@ func (pod *Pod) handleClockRewind(now clock.Reading) {
 
 	pod.env.Since -= back
 	pod.plan.Rewind(back)
-	for _, job := range pod.jobs.byKey {
+	for _, job := range pod.jobs {
 		if job.writeBy != 0 {
 			job.writeBy -= back
 		}
 	}
-	for _, held := range pod.runs.byClaim {
+	for _, held := range pod.runs {
 		if held.renewedUntil != 0 {
 			held.renewedUntil -= back
 		}
 	}
-	pod.server.noClaimsBefore = max(0, pod.server.noClaimsBefore-back)
+	pod.store.Rewind(back)
 }
 
-// checkClock suspends claims while this pod's clock is unreliable. Active runs continue.
-func (pod *Pod) checkClock(now clock.Reading) {
-	if !pod.server.known {
-		return // it is not yet known whether the store has a clock
-	}
-	if off := pod.clock.Unreliable(now); pod.self.clockOff != off {
-		pod.self.clockOff = off
-		pod.fleet.sessions.RequestHeartbeat()
-	}
-}
-
-// checkSession calls loseSession if the pod's session may have expired.
-func (pod *Pod) checkSession(now clock.Reading) {
-	if pod.session.id != "" && !pod.fleet.sessions.Holds(pod.session.id, now) {
-		pod.loseSession(pod.session.id, errs.ErrSessionLost, now)
-	}
-}
-
-// newSession switches the pod to a session that the session manager has opened.
-func (pod *Pod) newSession(session storetype.Session, now clock.Reading) {
-	if pod.session.id == session.ID || !pod.fleet.sessions.Holds(session.ID, now) {
-		return
-	}
-	pod.session.id = session.ID
-	pod.session.claims = 0
-	pod.slots.SetSession(session.ID)
-	pod.admission.SetView(pod.fleet.view, session.ID)
-	pod.session.end = pod.shared.openScope(pod.base, session.ID)
-	pod.env.Since = now.Store               // after a store outage, other pods need time to renew their claims
-	for _, held := range pod.runs.byClaim { // transfer the claims before the old session is declared dead
-		if job := held.job; !job.awaitsStore() {
-			pod.requeue(job, now)
-		}
-	}
-}
-
-// loseSession stops the work that must not outlive session id:
-//
-//   - Runs that have not started are returned.
-//   - Runs whose disconnect policy forbids continuing are cancelled.
-//   - Changes with an unknown result are not resent, because their claims belong to the lost
-//     session.
-//
-// All other runs continue. The next session renews their claims, unless another pod has taken them
-// over.
-func (pod *Pod) loseSession(id string, err error, now clock.Reading) {
-	if pod.session.id == id {
-		pod.session.id = ""
-		pod.slots.SetSession("")
-		pod.session.end(err)
-	}
-	for _, held := range pod.runs.byClaim {
-		if held.owner != id {
-			continue
-		}
-		if !held.begun() || !held.survivesDisconnect() {
-			pod.stop(held, err, now)
-		}
-	}
-	for _, job := range pod.jobs.byKey {
-		if job.turn == nil && !job.awaitsStore() && job.slot.Reserved() {
-			pod.releaseSlot(job)
-		}
-		if job.change != nil && !job.inFlight && job.change.session == id {
-			pod.reread(job)
-		}
-	}
-}
-
-// setView installs a new cluster view.
-func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
-	pod.shared.leads.observe(view.ReadLead, now.Mono)
-	pod.fleet.view = view
-	pod.fleet.assigner.SetPods(view.Pods)
-	pod.shared.view.Store(view)
-	pod.admission.SetView(view, pod.session.id)
-	pod.reassignLanes(now)
-	pod.releaseWaitingJobs(now)
-	pod.resumeAfterListing(now)
-	pod.publishActivity(now.Store)
-}
-
-// sleepTime returns how long the event loop may sleep.
-func (pod *Pod) sleepTime(now clock.Reading) time.Duration {
+// sleepTime returns the time until the first deadline of any part.
+func (pod *Pod) sleepTime(load *plan.Load, now clock.Reading) time.Duration {
 	next := min(now.Store+clock.FromDuration(maxLoopSleep), pod.overrides.nextEnd)
 	if pod.mayCommit() {
 		_, wake := pod.plan.Next(&plan.Batch{})
 		next = min(next, wake)
 	}
-	if pod.runs.needingWorkers() > pod.opts.Concurrency { // runs may be waiting for a worker slot
-		next = min(next, now.Store+clock.FromDuration(stallThreshold))
-	}
-	wait := min((next - now.Store).Duration(), pod.slots.Wait(), pod.lanes.wait(now.Mono))
+	wait := min((next - now.Store).Duration(), pod.slots.Wait(), pod.feed.Wait(), pod.runner.Wait())
 	if pod.session.id != "" { // wake in time to cancel handlers if the session lapses
-		wait = min(wait, pod.fleet.sessions.TrustRemaining(now))
+		wait = min(wait, pod.sessions.TrustRemaining(now))
 	}
-	return max(0, wait)
+	wait = max(0, wait)
+
+	workWaits := load.JobsWait || pod.feed.NextLoaded() != nil
+	needsWorker := load.NoBudget || load.Free <= 0 && workWaits || pod.feed.Waiting()
+	pod.runner.Sleep(now.Mono+wait, pod.plan.BatchWindow().Duration(), needsWorker)
+	return wait
 }

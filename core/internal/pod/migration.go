@@ -1,42 +1,14 @@
 package pod
 
 import (
-	"cmp"
-	"context"
-	"log/slog"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
-	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
-
-// logMove logs a change of the store's role.
-func (pod *Pod) logMove(ctx context.Context, old, move *meta.Move) {
-	if move == nil {
-		return
-	}
-	if old.IDOrZero() == move.ID && old.Active() == move.Active() {
-		return
-	}
-
-	log := cmp.Or(pod.opts.Logger, slog.Default()).With(slog.String("pod", pod.opts.Name))
-	peer := slog.String("peer", move.Peer)
-	switch {
-	case move.Gone():
-		log.WarnContext(ctx, "all jobs have moved to another backend; this pod can be stopped", peer)
-	case move.Outgoing():
-		log.InfoContext(ctx, "the jobs are moving to another backend", peer)
-	case move.Role == meta.RoleStandby:
-		log.InfoContext(ctx, "the backend is on standby; its jobs wait for belfry migrate or belfry restore")
-	case move.Active():
-		log.InfoContext(ctx, "jobs are arriving from another backend or a backup", peer)
-	case old.Active():
-		log.InfoContext(ctx, "all jobs have arrived", peer)
-	}
-}
 
 // handleSealed gives up a job that has moved to another store. original is the record as it was
 // sealed, and pending is the change that the store has rejected. The job keeps its old version
@@ -47,10 +19,10 @@ func (pod *Pod) logMove(ctx context.Context, old, move *meta.Move) {
 // that run.
 func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *change, now clock.Reading) {
 	if state, err := step.DecodeState(original.State); err == nil && pending != nil && pending.tries > 1 {
-		job.state = state
+		job.State = state
 		if job.completionsApplied(pending) {
 			pending.effects.Outbox = nil // the other store delivers the outbox
-			pod.report(job, &pending.effects, now)
+			pod.reportChange(job, &pending.effects, now)
 			job.events = job.events[pending.events:]
 		}
 	}
@@ -60,19 +32,16 @@ func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *
 		if held.lost {
 			return false
 		}
-		if job.hasEvent(step.EventFinished, held.run.Claim) {
-			pod.host.Emit(pod.runEvent(EventRefused, held, now.Store))
+		if job.hasEvent(step.EventFinished, held.Run.Claim) {
+			pod.host.Emit(held.Event(report.EventRefused, now.Store))
 		}
-		pod.stop(held, errs.ErrSessionLost, now)
-		pod.dropRun(held, now)
+		pod.dropRun(held, errs.ErrSessionLost, now)
 		return true
 	})
 
-	if job.turn != nil {
-		pod.dropTurn(pod.detachTurn(job))
-	}
+	pod.endTurn(job, missing(job.Rec.Key))
 	job.events = nil
 	job.lost = true
 	pod.releaseSlot(job)
-	pod.release(job, now)
+	pod.release(job, ampleBudget, now)
 }

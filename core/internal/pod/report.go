@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,45 +9,54 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// report emits the events for a committed state transition. It also starts any outbox delivery or
+// reportChange emits the events for a committed state transition. It also starts any outbox delivery or
 // rollout polling that the transition requires.
-func (pod *Pod) report(job *heldJob, effects *step.Effects, now clock.Reading) {
+func (pod *Pod) reportChange(job *heldJob, effects *step.Effects, now clock.Reading) {
 	for i := range effects.Ended {
-		pod.self.activity.noteOutcome(job.spec, &effects.Ended[i])
+		pod.heartbeat.activity.noteOutcome(job.Spec, &effects.Ended[i])
 	}
 	// The events come first, because the new definition of a discarded task has no handler.
-	transition := Transition{Spec: job.spec, Effects: effects, At: now.Store, PodOf: pod.podOf}
+	transition := report.Transition{Spec: job.Spec, Effects: effects, At: now.Store, PodOf: pod.podOf}
 	transition.Report(pod.host)
 
 	if effects.Spec != nil {
-		job.spec = effects.Spec
+		job.Spec = effects.Spec
 	}
 	if effects.Rollout {
-		pod.watchRollouts(job.spec.ID)
+		pod.everyPod.watchRollouts(job.Spec.ID)
 	}
 	if effects.Outbox != nil {
 		pod.deliverOutbox(job, effects.Outbox)
 	}
 }
 
+// deliverOutbox delivers a job's outbox in the background, and then acknowledges what was accepted.
+func (pod *Pod) deliverOutbox(job *heldJob, entries *step.ChainState) {
+	spec, server, node := job.Spec, pod.store.Server(), step.ChainNodeOf(job.Spec, &job.State)
+	pod.loop.Go(func(ctx context.Context) {
+		ack := pod.outbox.Deliver(ctx, server, spec, node, entries)
+		if ack == nil {
+			return
+		}
+		pod.loop.Post(func(now clock.Reading) {
+			if job := pod.jobs[keyspace.JobPrefix+spec.ID]; job != nil {
+				job.events = append(job.events, step.Event{Type: step.EventDeliveryAck, Ack: ack})
+				pod.requeue(job, now)
+			} else {
+				pod.loop.Go(func(ctx context.Context) { pod.outbox.Acknowledge(ctx, spec.ID, ack) })
+			}
+		})
+	})
+}
+
 // reportRefused emits an event for each completion that arrived too late to be recorded.
 func (pod *Pod) reportRefused(job *heldJob, effects *step.Effects, now clock.Reading) {
 	for range effects.Refused {
-		pod.host.Emit(Event{Kind: EventRefused, Time: now.Store.Time(), Trigger: step.Trigger{Job: job.spec.ID}})
-	}
-}
-
-func (pod *Pod) runEvent(kind EventKind, held *heldRun, at clock.Micros) Event {
-	return Event{
-		Kind:    kind,
-		Time:    at.Time(),
-		Trigger: step.Trigger{Job: held.spec.ID, Fire: held.run.Fire.Time()},
-		Handler: held.spec.HandlerName(),
-		Attempt: held.run.Attempt,
-		Token:   held.run.Token,
+		pod.host.Emit(report.Event{Kind: report.EventRefused, Time: now.Store.Time(), Trigger: step.Trigger{Job: job.Spec.ID}})
 	}
 }
 
@@ -58,9 +68,10 @@ func (pod *Pod) podOf(session string) string {
 	return pod.fleet.view.NameOf(session)
 }
 
-// checkServed emits an event if no pod has the handler of a due record, at most once a minute for
+// reportUnserved emits an event if no pod has the handler of a due record, at most once a minute for
 // each handler.
-func (pod *Pod) checkServed(handler, key string, fire clock.Micros, now clock.Reading) {
+func (pod *Pod) reportUnserved(handler, key string, fire clock.Micros) {
+	now := pod.now
 	if now.Store-pod.fleet.unserved[handler] < clock.Minute {
 		return
 	}
@@ -69,8 +80,8 @@ func (pod *Pod) checkServed(handler, key string, fire clock.Micros, now clock.Re
 		return
 	}
 	job := strings.TrimPrefix(key, keyspace.JobPrefix)
-	pod.host.Emit(Event{
-		Kind:    EventUnserved,
+	pod.host.Emit(report.Event{
+		Kind:    report.EventUnserved,
 		Time:    now.Store.Time(),
 		Trigger: step.Trigger{Job: job, Fire: fire.Time()},
 		Err:     fmt.Errorf("no live pod has the handler %q, which job %s needs", handler, job),
@@ -80,7 +91,7 @@ func (pod *Pod) checkServed(handler, key string, fire clock.Micros, now clock.Re
 // reportOrderedTasks emits an event if a stopping pod leaves ordered tasks in a queue that has an
 // older pod. Other current pods do not count, because a downgrade is about to stop them too.
 func (pod *Pod) reportOrderedTasks(now clock.Reading) {
-	for _, id := range pod.lanes.OrderedLanes() {
+	for _, id := range pod.feed.OrderedLanes() {
 		older := func(p *fleet.Peer) bool {
 			return p.Status.Generation() < fleet.Version4 && slices.Contains(p.Status.Queues, id.Queue)
 		}
@@ -89,20 +100,7 @@ func (pod *Pod) reportOrderedTasks(now clock.Reading) {
 		}
 		err := fmt.Errorf("ordered tasks are waiting, for example in group %s, and pods of version 0.3.0 or earlier cannot run them; "+
 			"keep a newer pod in queue %s until they have finished", id.Group, id.Queue)
-		pod.host.Emit(Event{Kind: EventUnserved, Time: now.Store.Time(), Err: err})
+		pod.host.Emit(report.Event{Kind: report.EventUnserved, Time: now.Store.Time(), Err: err})
 		return
-	}
-}
-
-// reportUnreadable emits an event for a job whose record this pod cannot decode. The job is left to
-// pods that can decode it.
-func (pod *Pod) reportUnreadable(key string, err error) {
-	if pod.shared.unreadable.firstReport(key, err) {
-		pod.host.Emit(Event{
-			Kind:    EventUnreadable,
-			Time:    pod.clock.Now().Store.Time(),
-			Trigger: step.Trigger{Job: strings.TrimPrefix(key, keyspace.JobPrefix)},
-			Err:     err,
-		})
 	}
 }

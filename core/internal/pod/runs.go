@@ -2,26 +2,68 @@ package pod
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/errs"
-	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
-	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/internal/liveoutput"
+	"github.com/belfry-io/belfry/core/internal/report"
+	"github.com/belfry-io/belfry/core/internal/runner"
+	"github.com/belfry-io/belfry/core/internal/slots"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// stallThreshold is how long all worker slots may be busy without a run starting. After that, the
-// pod claims only for free slots and releases the runs that are waiting.
-const stallThreshold = 50 * time.Millisecond
+// A heldRun is a run that this pod has claimed.
+type heldRun struct {
+	runner.Call
 
-// start registers a run that this pod has claimed and passes it to the dispatcher.
+	job          *heldJob
+	turn         *dispatch.Task // nil unless the run was claimed from a lane
+	slot         *slots.Request // nil unless its job has a group
+	claimed      time.Duration  // monotonic time at which the claim was committed
+	owner        string         // session named in the record; a renewal updates it to the pod's current session
+	renewedUntil clock.Micros   // when the claim expires
+	unaccepted   bool           // another pod assigned the run, and the acceptance is not stored yet
+	lost         bool           // recorded as lost; the claim is not renewed, but the outcome can still count
+}
+
+// survivesDisconnect reports whether the run continues while its pod cannot reach the store.
+func (held *heldRun) survivesDisconnect() bool {
+	return held.Spec.Disconnect == jobdef.DisconnectContinue
+}
+
+func (held *heldRun) hasStarted() bool {
+	at, _ := held.Start()
+	return at != 0
+}
+
+// needsRenewal reports whether the pod must keep renewing the run's claim (R8).
+func (held *heldRun) needsRenewal() bool { return !held.lost && held.State() != runner.Finished }
+
+// outlivesClaim reports whether the handler is running and may continue without its claim.
+func (held *heldRun) outlivesClaim() bool {
+	return held.State() != runner.Finished && held.hasStarted() && held.survivesDisconnect()
+}
+
+// heldRuns holds the pod's runs by their claim ids.
+type heldRuns map[string]*heldRun
+
+func (r heldRuns) holds(claim string) bool { return r[step.OriginalClaimID(claim)] != nil }
+
+// turns yields the turns of the runs that were claimed from lanes.
+func (r heldRuns) turns(yield func(*dispatch.Task) bool) {
+	for _, held := range r {
+		if held.turn != nil && !yield(held.turn) {
+			return
+		}
+	}
+}
+
+// start registers a run that this pod has claimed, and passes it to the runner.
 func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Reading) {
-	if pod.runs.byClaim[run.Claim] != nil {
+	if pod.runs[run.Claim] != nil {
 		return
 	}
 	if session == "" || session != pod.session.id {
@@ -32,235 +74,112 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	}
 
 	held := &heldRun{
-		run:          run,
-		spec:         job.spec,
+		Call:         runner.Call{Spec: job.Spec, Run: run, Session: session, FromLane: job.turn != nil},
 		job:          job,
-		session:      session,
 		owner:        session,
 		claimed:      now.Mono,
 		renewedUntil: run.Due,
 		unaccepted:   step.IsUnaccepted(run.Claim),
 	}
-	held.ready = readyAt(job, &run)
-	held.lastSuccess = job.state.LastSuccessFire(job.spec)
-	held.lastAttempt = job.state.FailureIsFinal(job.spec, &run, now.Store)
-	held.checkpoint = job.state.Checkpoint
-	held.brief = job.lastRunBrief()
-	held.durationUnknown = len(job.state.Recent) == 0
-	held.due = run.DueAt(job.spec)
-	held.handler = pod.handlers[job.spec.HandlerName()]
-	held.priority = job.spec.Priority
-	period := job.spec.Period()
-	held.awaited = period != 0 && period < clock.Second
-	held.ctx, held.cancel = context.WithCancelCause(withClaimLabel(pod.values, run.Claim))
-
+	held.Owner = held
 	job.runs = append(job.runs, held)
-	pod.runs.byClaim[run.Claim] = held
-	pod.runs.busy++
-	held.class = holdClassOf(job.spec)
-	pod.runs.byClass = lazymap.Set(pod.runs.byClass, held.class, pod.runs.byClass[held.class]+1)
-	if !job.spec.NeedsWorker() {
-		pod.runs.workerless++
-	}
-	pod.plan.Occupy(held.spec, workerNeededFrom(&held.run, held.spec))
-	if t := job.turn; t != nil {
-		job.turn = nil
-		held.turn = t
-		held.priority -= 2*jobdef.MaxPriority + 1 // below every job
-		pod.lanes.Start(t, job.spec.ConcurrencyLimit())
-	}
-	if job.spec.IsTask() {
-		due := held.due
-		if n := len(run.PastAttempts); n > 0 {
-			due = run.PastAttempts[n-1].Next
-		}
-		pod.self.flows.Add(job.spec.QueueName(), due, now.Store)
-		pod.self.activity.noteTaskStart(job.spec, due, now.Store)
+	pod.runs[run.Claim] = held
+	pod.runner.Add(&held.Call, &job.State, now)
+	pod.plan.Occupy(job.Spec, workerNeededFrom(&run, job.Spec))
+	if job.turn != nil {
+		held.turn, job.turn = job.turn, nil
+		pod.feed.Start(held.turn, job.Spec.ConcurrencyLimit())
 	}
 	if job.slot.Reserved() {
 		held.slot, job.slot = job.slot, nil
 		pod.slots.Started(held.slot, held)
 	}
-	if pod.host.Wants(EventClaimed) {
-		pod.host.Emit(pod.runEvent(EventClaimed, held, now.Store))
+
+	if job.Spec.IsTask() {
+		due := run.DueAt(job.Spec)
+		if n := len(run.PastAttempts); n > 0 {
+			due = run.PastAttempts[n-1].Next
+		}
+		pod.heartbeat.flows.Add(job.Spec.QueueName(), due, now.Store)
+		pod.heartbeat.activity.noteTaskStart(job.Spec, due, now.Store)
 	}
-	if run.Suspect() {
-		pod.reportSuspect(held, now)
+	if pod.host.Wants(report.EventClaimed) {
+		pod.host.Emit(held.Event(report.EventClaimed, now.Store))
 	}
-	if held.spec.WaitsInLane() && !pod.slots.UsePermit(held.class.queue, held) {
-		pod.stop(held, context.Canceled, now)
+	if run.Suspect() { // the pod may not live to report its end
+		event := held.Event(report.EventSuspect, now.Store)
+		event.Err = fmt.Errorf("%d pods failed while they ran it", run.Takeovers)
+		pod.host.Emit(event)
+	}
+
+	if job.Spec.WaitsInLane() && !pod.slots.UsePermit(job.Spec.QueueName(), held) {
+		pod.runner.Stop(&held.Call, context.Canceled, now)
 		return
 	}
-	pod.dispatch(held, now.Store)
+	pod.runner.Schedule(&held.Call, now)
 }
 
-// dispatch has a claimed run executed when it is due.
-func (pod *Pod) dispatch(held *heldRun, now clock.Micros) {
-	if !held.spec.NeedsWorker() {
-		time.AfterFunc((held.due - now).Duration(), func() {
-			defer clock.Signal(pod.inbox.wake)
-			pod.execute(held)
-		})
-		return
+// handleRunResult frees the worker of a run that has ended, and adds its outcome to the job's pending events.
+func (pod *Pod) handleRunResult(result *runner.Result, now clock.Reading) {
+	held, _ := result.Call.Owner.(*heldRun)
+	started := result.Started != 0
+	if result.Last {
+		pod.plan.Vacate(held.Spec, workerNeededFrom(&held.Run, held.Spec))
+		if held.turn != nil {
+			pod.feed.FreeWorker(held.turn)
+		}
+		if started && result.Type == step.EventFinished {
+			pod.plan.ObserveFinish((result.At - result.Started).Duration())
+		}
 	}
-	pod.runs.dispatcher.add(held, held.due)
-}
-
-// freeWorker records that a run's handler has returned or will never start.
-func (pod *Pod) freeWorker(held *heldRun) {
 	// A returned run and an ordered task keep their slot until the result is stored, so that the next run cannot pass.
-	if held.began && !(held.turn != nil && held.spec.Ordered) {
+	if result.Last && started && !held.Spec.Ordered {
 		pod.slots.Release(held.slot)
 	}
-	pod.runs.busy--
-	pod.runs.byClass[held.class]--
-	if !held.spec.NeedsWorker() {
-		pod.runs.workerless--
-	}
-	pod.plan.Vacate(held.spec, workerNeededFrom(&held.run, held.spec))
-	if held.turn != nil {
-		pod.lanes.FreeWorker(held.turn)
-	}
-}
 
-// dropRun stops tracking a run that the job's record does not list as this pod's.
-func (pod *Pod) dropRun(held *heldRun, now clock.Reading) {
-	delete(pod.runs.byClaim, held.run.Claim)
-	pod.slots.Release(held.slot)
-	pod.settleRun(held, now)
-}
-
-// settleRun ends the turn of a task whose claim is gone, so that its next attempt can have a turn.
-func (pod *Pod) settleRun(held *heldRun, now clock.Reading) {
-	if held.turn != nil {
-		pod.settleTurn(held.turn, held.job, now)
+	if result.Late {
+		return
 	}
-}
-
-// readyAt returns when the job's policies stopped holding back a claimed run, or 0 if they never
-// did. It returns the claim time where the record does not show the end of the wait.
-func readyAt(job *heldJob, run *step.Run) clock.Micros {
-	switch spec := job.spec; {
-	case len(run.PastAttempts) > 0 && spec.Group == "":
-		return run.PastAttempts[len(run.PastAttempts)-1].Next
-	case spec.Group != "" || spec.EveryPod != "" || run.Attempt > 1:
-		return run.At
-	case spec.Overlap == jobdef.OverlapAllow:
-		return 0
-	}
-
-	for i := len(job.state.Recent) - 1; i >= 0; i-- {
-		if previous := &job.state.Recent[i]; previous.Start != 0 {
-			return previous.End
+	if pod.runs[held.Run.Claim] != held { // the run was taken over, or the job's record is gone
+		if started {
+			pod.host.Emit(held.Event(report.EventRefused, now.Store))
 		}
-	}
-	hasOlderOutcomes := job.state.Counts.Outcomes() > uint64(len(job.state.Recent))
-	mayHaveWaited := job.spec.Overlap != jobdef.OverlapSkip || run.Manual()
-	if hasOlderOutcomes && mayHaveWaited {
-		return run.At // the previous run is too old to be in Recent
-	}
-	return 0
-}
-
-// stop cancels a run's context. If the handler has not started, it never will.
-func (pod *Pod) stop(held *heldRun, cause error, now clock.Reading) {
-	held.mu.Lock()
-	defer held.mu.Unlock()
-	if held.done || held.cancelledAt != 0 {
 		return
 	}
-
-	held.cancelledAt = max(now.Mono, 1)
-	held.cancel(cause)
-	if !held.began {
-		held.done = true
-		pod.freeWorker(held)
-		event := returnedEvent(held.run.Claim)
-		if errors.Is(cause, errs.ErrCancelled) {
-			event = step.Event{Type: step.EventFinished, RunResult: step.RunResult{Claim: held.run.Claim, Kind: step.Cancelled, At: now.Store}}
-		}
-		held.job.events = append(held.job.events, event)
-		job := held.job
-		pod.inbox.call(func(now clock.Reading) { pod.requeue(job, now) })
-		return
+	event, job := result.Event(), held.job
+	if started && event.Type == step.EventFinished {
+		pod.admission.noteResult(held, &event, now)
+		pod.heartbeat.activity.noteResult(held, &event)
 	}
-	pod.runs.cancelled = append(pod.runs.cancelled, held)
-}
-
-// checkRuns enforces the deadlines of cancelled handlers and of claim renewals.
-func (pod *Pod) checkRuns(now clock.Reading) {
-	pod.checkCancelledHandlers(now)
-	pod.stopUnrenewedRuns(now)
-}
-
-// stopUnrenewedRuns cancels runs whose claims were not renewed in time, unless their disconnect
-// policy lets them continue.
-func (pod *Pod) stopUnrenewedRuns(now clock.Reading) {
-	if now.Mono-pod.runs.checked < 250*time.Millisecond {
-		return
-	}
-	pod.runs.checked = now.Mono
-	margin := clock.FromDuration(pod.opts.SessionTTL) - clock.FromDuration(pod.opts.SessionTTL)/fleet.SessionMargin
-	for _, held := range pod.runs.byClaim {
-		if now.Store > held.renewedUntil+margin && !held.survivesDisconnect() && !simswitch.BreakNoRenewal {
-			pod.stop(held, fmt.Errorf("the run's claim could not be renewed in time: %w", errs.ErrSessionLost), now)
-		}
-	}
-}
-
-// handleCompletion processes a handler's result on the event loop.
-func (pod *Pod) handleCompletion(c *completion, now clock.Reading) {
-	pod.freeWorker(c.run)
-	if c.eventType == step.EventFinished {
-		pod.plan.ObserveFinish((c.At - c.Started).Duration())
-	}
-	c.run.mu.Lock()
-	abandoned := c.run.abandoned
-	c.run.mu.Unlock()
-	if !abandoned {
-		pod.queueCompletion(c.run, c.event(), now)
-	}
-}
-
-// queueCompletion adds the event that ends a run to the job's pending events.
-func (pod *Pod) queueCompletion(held *heldRun, event step.Event, now clock.Reading) {
-	if pod.runs.byClaim[held.run.Claim] == nil { // the run was taken over, or the job's record is gone
-		pod.host.Emit(pod.runEvent(EventRefused, held, now.Store))
-		return
-	}
-	if event.Type == step.EventFinished {
-		pod.noteFinished(held, &event, now)
-		pod.self.activity.noteResult(held, &event)
-	}
-	job := held.job
 	job.events = append(job.events, event)
 	if job.inFlight || job.change == nil { // a resend keeps its delay
 		pod.requeue(job, now)
 	}
 }
 
-// returnWaitingRuns releases the claims of runs that are waiting while long runs occupy all worker
-// slots. Other pods can then take them, and a crash cannot lose them. An every-pod run is kept,
-// because it belongs to this pod.
-func (pod *Pod) returnWaitingRuns(now clock.Reading) {
-	var kept []*heldRun
-	for _, held := range pod.runs.dispatcher.workers.takeWaiting() {
-		if held.spec.EveryPod != "" {
-			kept = append(kept, held)
-			continue
-		}
-		held.mu.Lock()
-		stopped := held.done || held.cancelledAt != 0
-		held.done = true
-		held.mu.Unlock()
-		if stopped {
-			continue // the run was already stopped
-		}
-		pod.freeWorker(held)
-		held.cancel(nil)
-		pod.queueCompletion(held, returnedEvent(held.run.Claim), now)
+// dropRun stops and forgets a run that the job's record does not list as this pod's. It ends the turn of a
+// task, so that its next attempt can have one.
+func (pod *Pod) dropRun(held *heldRun, cause error, now clock.Reading) {
+	pod.runner.Stop(&held.Call, cause, now)
+	delete(pod.runs, held.Run.Claim)
+	pod.slots.Release(held.slot)
+	if held.turn != nil {
+		pod.feed.Settle(held.turn, new(held.job.Observation(now.Store)))
 	}
-	if len(kept) > 0 {
-		pod.runs.dispatcher.workers.push(kept)
+}
+
+// outputSources implements liveoutput.Config.Sources.
+func (pod *Pod) outputSources() (sources []liveoutput.Source, pods int) {
+	if status := pod.heartbeat.status.Load(); status != nil && status.running == 0 {
+		return nil, 1 // do not wake the event loop of an idle pod
 	}
+	pod.loop.Call(func(now clock.Reading) {
+		pods = pod.fleet.size()
+		for _, held := range pod.runs {
+			if started, _ := held.Start(); started != 0 && now.Store-started >= liveoutput.Delay {
+				sources = append(sources, liveoutput.Source{Job: held.Spec.ID, Token: held.Run.Token, Buffer: &held.Output})
+			}
+		}
+	})
+	return sources, pods
 }

@@ -2,61 +2,79 @@ package pod
 
 import (
 	"context"
-	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/failover"
+	"github.com/belfry-io/belfry/core/internal/finder"
+	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/runnable"
+	"github.com/belfry-io/belfry/core/internal/runner"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// The methods in this file describe a running pod to its host. Any goroutine may call them.
+// A Status describes a running pod. Any goroutine may use it.
+type Status struct {
+	Store *failover.Monitor
+
+	filter   *runnable.Filter
+	finder   *finder.Finder
+	sessions *fleet.SessionManager
+	session  *ownSession // only its scope
+	clock    *clock.Clock
+}
 
 // SessionID returns the session under which the pod claims triggers, or "" if it has none.
-func (pod *Pod) SessionID() string {
-	if scope := pod.shared.scope.Load(); scope != nil && scope.ctx.Err() == nil {
-		return scope.session
+func (s *Status) SessionID() string {
+	if scope := s.session.scope.Load(); scope != nil && scope.ctx.Err() == nil {
+		return scope.id
 	}
 	return ""
 }
 
 // ValidSession returns the pod's session and a context that ends with it. It returns
 // errs.ErrSessionLost if the session may have expired.
-func (pod *Pod) ValidSession() (string, context.Context, error) {
-	scope := pod.shared.scope.Load()
-	if scope == nil || scope.ctx.Err() != nil || !pod.fleet.sessions.Holds(scope.session, pod.clock.Now()) {
+func (s *Status) ValidSession() (string, context.Context, error) {
+	scope := s.session.scope.Load()
+	if scope == nil || scope.ctx.Err() != nil || !s.sessions.Holds(scope.id, s.clock.Now()) {
 		return "", nil, errs.ErrSessionLost
 	}
-	return scope.session, scope.ctx, nil
+	return scope.id, scope.ctx, nil
 }
 
 // Ready implements core.Scheduler.Ready.
-func (pod *Pod) Ready() bool {
-	refused := pod.clock.Now().Mono < time.Duration(pod.shared.refusedUntil.Load())
-	return pod.SessionID() != "" && pod.fleet.sessions.Joined() && !refused
+func (s *Status) Ready() bool {
+	return s.SessionID() != "" && s.sessions.Joined() && !s.Store.Refuses(s.clock.Now())
 }
 
-// StoreEpoch returns the epoch that the pod is using, or "" if it is not known yet.
-func (pod *Pod) StoreEpoch() string {
-	if epoch := pod.shared.epoch.Load(); epoch != nil {
-		return *epoch
-	}
-	return ""
-}
+// Move returns the store's latest migration as of the pod's last poll.
+func (s *Status) Move() *meta.Move { return s.filter.Move() }
 
-// StoreServer returns the name of the current store server, or "" if it is not known yet.
-func (pod *Pod) StoreServer() string { return pod.shared.serverName() }
-
-// StoreMove returns the store's latest migration as of the pod's last poll.
-func (pod *Pod) StoreMove() *meta.Move { return pod.shared.move.Load() }
-
-// Liveness returns the liveness of a session. The pod starts to watch a session that it does not
-// know.
-func (pod *Pod) Liveness(session string) step.Liveness {
-	return pod.fleet.sessions.LivenessIn(pod.shared.view.Load(), session)
+// Liveness returns the liveness of a session. The pod starts to watch a session that it does not know.
+func (s *Status) Liveness(session string) step.Liveness {
+	return s.sessions.LivenessIn(s.finder.View(), session)
 }
 
 // Behind reports whether the pod holds overdue entries, so that other work should yield to claims.
-func (pod *Pod) Behind() bool { return pod.shared.behind.Load() }
+func (s *Status) Behind() bool { return s.finder.Load().Behind }
 
-// ReportStoreError makes a failed read by the host count as an outage of the store.
-func (pod *Pod) ReportStoreError(err error) { pod.newReader().reportError(err) }
+// Duty returns the status from which a duty's rule decides.
+func (s *Status) Duty() duty.Status {
+	session, _, _ := s.ValidSession()
+	view := s.finder.View()
+	return duty.Status{View: view, Session: session, Claiming: view != nil && !s.finder.Load().Suspended}
+}
+
+// mayStart is the last check before a handler is called. A hold does not stop an every-pod run, because no
+// other pod could take it.
+func (s *Status) mayStart(c *runner.Call, now clock.Reading) error {
+	switch {
+	case !s.sessions.Holds(c.Session, now):
+		return errs.ErrSessionLost
+	case s.filter.HoldsBack(c.Spec) && c.Spec.EveryPod == "", s.filter.GroupOnHold(c.Spec, now.Store), c.Spec.MissesDeadline(now.Store):
+		return context.Canceled
+	}
+	return nil
+}

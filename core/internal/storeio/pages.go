@@ -2,11 +2,13 @@ package storeio
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"math"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -138,4 +140,20 @@ func (c *Client) CountIndexed(ctx context.Context, q storetype.DueQuery, limit i
 		}
 	}
 	return n, nil
+}
+
+// UntilAnswered wraps a read so that it is repeated at the given interval until it succeeds. The
+// result fails only if its context ends or the store is closed.
+func UntilAnswered[Query any](read ReadFunc[Query, storetype.Record], timeout, interval time.Duration) ReadFunc[Query, storetype.Record] {
+	return func(ctx context.Context, q Query) ([]storetype.Record, error) {
+		for range clock.Backoff(ctx, interval, interval) {
+			call, cancel := context.WithTimeout(ctx, timeout)
+			recs, err := read(call, q)
+			cancel()
+			if err == nil || errors.Is(err, errs.ErrClosed) {
+				return recs, err
+			}
+		}
+		return nil, ctx.Err()
+	}
 }

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package pod
-
-import "time"
-
-// sleepExactly does nothing on this platform. The caller falls back to a timer.
-func sleepExactly(time.Duration) {}
