@@ -208,7 +208,11 @@ func (p *Plan) firstTask() (Action, clock.Micros) {
 	if free, above := p.WorkersForTasks(); free > 0 && priority > above {
 		return Action{Kind: ClaimTask}, p.now.Store
 	}
-	return Action{Kind: PreemptTask}, p.now.Store + clock.FromDuration(since+preemptAfter-p.now.Mono)
+	wait := since + preemptAfter - p.now.Mono
+	if p.burstSince != 0 && !p.inBurst() { // the task may get a worker then
+		wait = min(wait, max(p.burstSince+burstAfter-p.now.Mono, time.Microsecond))
+	}
+	return Action{Kind: PreemptTask}, p.now.Store + clock.FromDuration(wait)
 }
 
 // Take records that the pod carries out the action that Next has just returned. The action's job loses its

@@ -241,6 +241,7 @@ func (m *model) checkAction(action Action, j *job) {
 			m.require(m.free() > m.reservations(ofJob), "the task takes a reserved worker")
 		} else {
 			m.require(m.plan.inBurst(), "the task passes a due job")
+			m.require(m.free() > m.plan.keptForSlots(), "the task takes a worker that waits for a group")
 		}
 	case Claim:
 		m.require(m.waiting[j] && m.now.Store >= m.conditions.ClaimsFrom, "the job does not wait, or claims are suspended")

@@ -1,11 +1,22 @@
 package pod
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
+)
+
+const (
+	maxCommits = 2 // maximum batches in flight; more would only add latency
+
+	// While only a few operations are in flight, they wait for the network and not for the store. A
+	// task with a free worker then gets a further batch.
+	maxSmallCommits = 6
+	fewOps          = 32
 )
 
 // A batch is a group commit: changes to several jobs that are sent to the store in one request.
@@ -70,4 +81,45 @@ func takeSpare[T any](kept *[]*T) *T {
 	v := (*kept)[last]
 	*kept = (*kept)[:last]
 	return v
+}
+
+// mayCommit reports whether the pod may send another batch.
+func (pod *Pod) mayCommit() bool {
+	c := &pod.commits
+	forTask := c.inFlight < maxSmallCommits && c.opsInFlight < fewOps && pod.feed.NextLoaded() != nil
+	return pod.store.Known() && (c.inFlight < maxCommits || forTask)
+}
+
+func (opts *Options) commitTimeout() time.Duration { return max(opts.SessionTTL/2, time.Second) }
+
+// sendBatch sends b in the background and posts the results to the inbox.
+func (pod *Pod) sendBatch(b *batch) {
+	pod.commits.inFlight++
+	pod.commits.opsInFlight += len(b.ops)
+	for i, job := range b.jobs {
+		job.change.tries++
+		job.change.op = &b.ops[i]
+	}
+	pod.loop.Go(func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pod.opts.commitTimeout())
+		defer cancel()
+		b.sent = pod.clock.Now().Mono
+		b.applied, b.err = pod.client.Store.Apply(ctx, b.ops)
+		b.received = pod.clock.Now().Mono
+		pod.clock.Observe(b.applied.Now, b.sent, b.received)
+		pod.inbox.batches.Put(b)
+		pod.loop.Wake()
+	})
+}
+
+// splitBatch resends a rejected batch in two halves, so that one invalid operation does not block
+// the others.
+func (pod *Pod) splitBatch(b *batch) {
+	for half := range slices.Chunk(b.jobs, (len(b.jobs)+1)/2) {
+		h := &batch{jobs: half, created: b.created}
+		for _, job := range half {
+			h.ops = append(h.ops, *job.change.op)
+		}
+		pod.sendBatch(h)
+	}
 }

@@ -3,32 +3,16 @@ package pod
 import (
 	"cmp"
 	"context"
-	"slices"
-	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/core/internal/liveoutput"
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
-
-const (
-	maxCommits = 2 // maximum batches in flight; more would only add latency
-
-	// While only a few operations are in flight, they wait for the network and not for the store. A
-	// task with a free worker then gets a further batch.
-	maxSmallCommits = 6
-	fewOps          = 32
-)
-
-// mayCommit reports whether the pod may send another batch.
-func (pod *Pod) mayCommit() bool {
-	c := &pod.commits
-	forTask := c.inFlight < maxSmallCommits && c.opsInFlight < fewOps && pod.feed.NextLoaded() != nil
-	return pod.store.Known() && (c.inFlight < maxCommits || forTask)
-}
 
 // add computes the job's next state transition and adds the resulting change, if any, to b.
 func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now clock.Reading) {
@@ -204,40 +188,6 @@ func (pod *Pod) opOf(b *batch, job *heldJob, pending *change) storetype.Op {
 	return op
 }
 
-func (opts *Options) commitTimeout() time.Duration { return max(opts.SessionTTL/2, time.Second) }
-
-// sendBatch sends b in the background and posts the results to the inbox.
-func (pod *Pod) sendBatch(b *batch) {
-	pod.commits.inFlight++
-	pod.commits.opsInFlight += len(b.ops)
-	for i, job := range b.jobs {
-		job.change.tries++
-		job.change.op = &b.ops[i]
-	}
-	pod.loop.Go(func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pod.opts.commitTimeout())
-		defer cancel()
-		b.sent = pod.clock.Now().Mono
-		b.applied, b.err = pod.client.Store.Apply(ctx, b.ops)
-		b.received = pod.clock.Now().Mono
-		pod.clock.Observe(b.applied.Now, b.sent, b.received)
-		pod.inbox.batches.Put(b)
-		pod.loop.Wake()
-	})
-}
-
-// splitBatch resends a rejected batch in two halves, so that one invalid operation does not block
-// the others.
-func (pod *Pod) splitBatch(b *batch) {
-	for half := range slices.Chunk(b.jobs, (len(b.jobs)+1)/2) {
-		h := &batch{jobs: half, created: b.created}
-		for _, job := range half {
-			h.ops = append(h.ops, *job.change.op)
-		}
-		pod.sendBatch(h)
-	}
-}
-
 // dropChange clears and returns a job's pending change, if any, whether or not it was applied.
 func (pod *Pod) dropChange(job *heldJob) *change {
 	pending := job.change
@@ -248,4 +198,40 @@ func (pod *Pod) dropChange(job *heldJob) *change {
 	}
 	job.change = nil
 	return pending
+}
+
+// awaitOutputs reports whether a state transition that recovers runs must be repeated with their
+// published output. If so, it starts the read. If the read fails and the job has pending events,
+// the runs are recovered without their output, because the events must be stored in time.
+func (pod *Pod) awaitOutputs(job *heldJob, tokens []uint64) bool {
+	missing := false
+	for _, token := range tokens {
+		_, known := job.outputs[token]
+		missing = missing || !known
+	}
+	if !missing {
+		return false
+	}
+
+	job.inFlight = true
+	id := job.Spec.ID
+	pod.loop.Go(func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, pod.opts.SessionTTL/4)
+		defer cancel()
+		outputs, err := liveoutput.Read(ctx, pod.client.Store, id, tokens)
+		pod.loop.Post(func(now clock.Reading) {
+			job.inFlight = false
+			job.outputs = outputs
+			switch {
+			case err != nil && len(job.events) > 0:
+				for _, token := range tokens {
+					job.outputs = lazymap.Set(job.outputs, token, step.Output{})
+				}
+			case err != nil:
+				now.Store += step.OwnerRecheckInterval
+			}
+			pod.plan.SetTimer(&job.entry, now.Store)
+		})
+	})
+	return true
 }

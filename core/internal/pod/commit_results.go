@@ -161,7 +161,6 @@ func (pod *Pod) handleRejected(job *heldJob, err error, now clock.Reading) {
 func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading) {
 	pending := pod.dropChange(job)
 	job.outputs = nil
-	job.handedBack = false
 	job.refusals = 0
 
 	job.Rec.Version = version

@@ -19,17 +19,16 @@ import (
 type heldJob struct {
 	*finder.Job // as last read or written
 
-	events     []step.Event // events that have not been stored yet
-	writeBy    clock.Micros // deadline for writing events
-	runs       []*heldRun
-	outputs    map[uint64]step.Output // output published by runs that are about to be recovered, by fencing token
-	change     *change                // change that is in flight or whose result is unknown
-	inFlight   bool                   // a store request for this job is in flight
-	turn       *dispatch.Task         // set while the pod prepares to claim the job from its lane
-	slot       *slots.Request         // the job's latest request, until its run is claimed
-	handedBack bool                   // a newer record was read during a write; another pod may have handed the entry to this pod
-	refusals   uint8                  // changes that a full store has rejected since the last commit, up to terseAfterRefusals
-	lost       bool                   // another pod holds the entry; reset if this pod reads the entry again
+	events   []step.Event // events that have not been stored yet
+	writeBy  clock.Micros // deadline for writing events
+	runs     []*heldRun
+	outputs  map[uint64]step.Output // output published by runs that are about to be recovered, by fencing token
+	change   *change                // change that is in flight or whose result is unknown
+	inFlight bool                   // a store request for this job is in flight
+	turn     *dispatch.Task         // set while the pod prepares to claim the job from its lane
+	slot     *slots.Request         // the job's latest request, until its run is claimed
+	refusals uint8                  // changes that a full store has rejected since the last commit, up to terseAfterRefusals
+	lost     bool                   // another pod holds the entry; reset if this pod reads the entry again
 
 	definitionReads uint8  // see awaitDefinition
 	taker           string // the session to which the next change hands the job; see releaseWaitingJobs

@@ -1,3 +1,5 @@
+// Package pod holds the jobs that one pod has found, writes their changes, and connects the parts that find,
+// choose and execute runs. DESIGN.md explains the rules.
 package pod
 
 import (
@@ -82,7 +84,7 @@ func (pod *Pod) Run(ctx context.Context) error {
 	pod.session.parent = base
 	adoption := pod.store.AdoptRollbacks(ctx)
 
-	stopRunner := pod.runner.Begin(base)
+	pod.runner.Begin(base)
 	stopLoop := start(context.WithoutCancel(ctx), pod.runLoop)
 	stopSessions := start(base, func(ctx context.Context) {
 		if err := pod.sessions.Run(ctx); errors.Is(err, errs.ErrClosed) {
@@ -121,7 +123,6 @@ func (pod *Pod) Run(ctx context.Context) error {
 
 	cancelBase()
 	stopLoop()
-	stopRunner()
 	pod.loop.Wait()
 	return err
 }

@@ -37,7 +37,9 @@ func BenchmarkBurst(b *testing.B) {
 		Loop:     eventloop.New(),
 		Check:    func(*Call, clock.Reading) error { return nil },
 	})
-	defer r.Begin(b.Context())()
+	r.config.Loop.Begin(b.Context())
+	b.Cleanup(r.config.Loop.Wait)
+	r.Begin(b.Context())
 
 	done := step.State{Recent: []step.RecentOutcome{{Kind: step.Succeeded, Start: 1, End: 2}}}
 	for b.Loop() {

@@ -48,16 +48,15 @@ type Call struct {
 
 	// These fields are precomputed. When thousands of runs start at once, looking them up in each
 	// definition would dominate the cost.
-	due             clock.Micros
-	ready           clock.Micros // see readyAt
-	handler         Handler
-	priority        int
-	brief           bool // expected to finish at once, so it can share a goroutine with other runs
-	durationUnknown bool // the job has no recent run to estimate the duration from
-	awaited         bool // the job's next fire time may be waiting for this run to end
-	lastAttempt     bool
-	lastSuccess     clock.Micros
-	checkpoint      *step.Checkpoint
+	due         clock.Micros
+	ready       clock.Micros // see readyAt
+	handler     Handler
+	priority    int
+	brief       bool // expected to finish at once, so it can share a goroutine with other runs
+	awaited     bool // the job's next fire time may be waiting for this run to end
+	lastAttempt bool
+	lastSuccess clock.Micros
+	checkpoint  *step.Checkpoint
 
 	mu          sync.Mutex
 	ctx         context.Context //nolint:containedctx // the handler's context

@@ -20,12 +20,10 @@ type workerPool struct {
 	limit int
 
 	mu      sync.Mutex
-	ready   []*Call // ready[next:] is the queue, highest priority first
-	next    int
+	ready   []*Call // highest priority first
 	workers int
-	taken   uint64
+	taken   int
 	watched bool
-	running sync.WaitGroup
 }
 
 // initialWorkers is the number of goroutines started for a group of brief runs.
@@ -42,16 +40,8 @@ func (p *workerPool) push(group []*Call) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.next == len(p.ready) {
-		p.ready = p.ready[:0]
-		p.next = 0
-	}
-	if p.next > len(p.ready)/2 {
-		p.ready = append(p.ready[:0], p.ready[p.next:]...)
-		p.next = 0
-	}
 	p.ready = append(p.ready, group...)
-	sortByPriority(p.ready[p.next:])
+	sortByPriority(p.ready)
 
 	workers := initialWorkers
 	for _, c := range group {
@@ -60,7 +50,7 @@ func (p *workerPool) push(group []*Call) {
 		}
 	}
 	started := p.grow(workers)
-	if !p.watched && len(p.ready)-p.next > started {
+	if !p.watched && len(p.ready) > started {
 		p.watched = true
 		p.watch()
 	}
@@ -69,10 +59,10 @@ func (p *workerPool) push(group []*Call) {
 // grow starts up to n workers, limited by the number of waiting runs and the pool's limit. It
 // returns the number started.
 func (p *workerPool) grow(n int) (started int) {
-	started = max(0, min(n, len(p.ready)-p.next, p.limit-p.workers))
+	started = max(0, min(n, len(p.ready), p.limit-p.workers))
 	for range started {
 		p.workers++
-		p.running.Go(p.work)
+		go p.work()
 	}
 	return started
 }
@@ -80,16 +70,14 @@ func (p *workerPool) grow(n int) (started int) {
 // watch doubles the number of workers if any of the currently queued runs is still waiting after a
 // millisecond.
 func (p *workerPool) watch() {
-	all := p.taken + uint64(len(p.ready)-p.next) //nolint:gosec // never negative
-	p.running.Add(1)
+	all := p.taken + len(p.ready)
 	time.AfterFunc(time.Millisecond, func() {
-		defer p.running.Done()
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.taken < all {
 			p.grow(max(p.workers, 1))
 		}
-		p.watched = p.next < len(p.ready) && p.workers < p.limit
+		p.watched = len(p.ready) > 0 && p.workers < p.limit
 		if p.watched {
 			p.watch()
 		}
@@ -98,78 +86,56 @@ func (p *workerPool) watch() {
 
 // poolProgress is a snapshot of the worker pool's state.
 type poolProgress struct {
-	taken    uint64 // total number of runs taken from the queue
-	full     bool   // all workers are in use
-	cpuBound bool   // runs are waiting although slots are free, so the CPU is the bottleneck
+	taken    int  // total number of runs taken from the queue
+	full     bool // all workers are busy
+	cpuBound bool // runs are waiting although workers are free, so the CPU is the bottleneck
 }
 
 func (p *workerPool) progress() poolProgress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	full := p.workers >= p.limit
-	return poolProgress{taken: p.taken, full: full, cpuBound: !full && p.next < len(p.ready)}
+	return poolProgress{taken: p.taken, full: full, cpuBound: !full && len(p.ready) > 0}
 }
 
-// takeWaiting removes and returns the queued runs if all workers are in use.
+// takeWaiting removes and returns the queued runs if all workers are busy.
 func (p *workerPool) takeWaiting() []*Call {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.workers < p.limit {
 		return nil
 	}
-	all := slices.Clone(p.ready[p.next:])
-	p.ready = p.ready[:0]
-	p.next = 0
+	all := p.ready
+	p.ready = nil
 	return all
 }
 
-// enter registers the calling goroutine as a worker. It returns false if runs are queued or the
-// pool is full. After a successful call, the caller executes its runs and then calls leave.
-func (p *workerPool) enter() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.next < len(p.ready) || p.workers >= p.limit {
-		return false
-	}
-	p.workers++
-	return true
-}
-
-func (p *workerPool) leave() {
-	p.idle()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.workers--
-	p.grow(1)
-}
-
 func (p *workerPool) work() {
-	normal := false
+	defer p.idle()
+	c := p.take()
 	defer func() {
-		p.idle()
-		if normal {
-			return
+		if c != nil { // its handler has called runtime.Goexit
+			go p.work()
 		}
-		p.mu.Lock() // a handler called runtime.Goexit
-		defer p.mu.Unlock()
-		p.workers--
-		p.grow(1)
 	}()
-	for {
-		p.mu.Lock()
-		if p.next == len(p.ready) {
-			p.workers--
-			p.mu.Unlock()
-			normal = true
-			return
-		}
-		c := p.ready[p.next]
-		p.ready[p.next] = nil
-		p.next++
-		p.taken++
-		p.mu.Unlock()
+	for ; c != nil; c = p.take() {
 		p.run(c)
 	}
+}
+
+// take returns the next run for a worker. If there is none, that worker must end.
+func (p *workerPool) take() *Call {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.ready) == 0 {
+		p.workers--
+		return nil
+	}
+	c := p.ready[0]
+	p.ready[0] = nil
+	p.ready = p.ready[1:]
+	p.taken++
+	return c
 }
 
 // sortByPriority sorts runs by descending priority. It is optimised for the common case that all

@@ -61,16 +61,11 @@ func New(config Config) *Runner {
 	return r
 }
 
-// Begin starts the runner. The handlers get the values of ctx. The result stops it again.
-func (r *Runner) Begin(ctx context.Context) (end func()) {
+// Begin starts the runner, after Config.Loop has begun. The handlers get the values of ctx.
+func (r *Runner) Begin(ctx context.Context) {
 	// Repeating the labels spares withClaimLabel a search of all ancestors for each run.
 	r.values = pprof.WithLabels(context.WithoutCancel(ctx), pprof.Labels())
-	stop := make(chan struct{})
-	go r.timer.lead(stop)
-	return func() {
-		close(stop)
-		<-r.timer.done
-	}
+	r.config.Loop.Go(r.timer.run)
 }
 
 // Add prepares a call for a run that the pod has claimed. state is that of its job after the claim. The
@@ -84,8 +79,7 @@ func (r *Runner) Add(c *Call, state *step.State, now clock.Reading) {
 	if c.FromLane {
 		c.priority -= 2*jobdef.MaxPriority + 1 // below every job
 	}
-	c.durationUnknown = len(state.Recent) == 0
-	c.brief = !c.durationUnknown && state.Recent[len(state.Recent)-1].Duration() < briefRun
+	c.brief = len(state.Recent) > 0 && state.Recent[len(state.Recent)-1].Duration() < briefRun
 	c.awaited = period != 0 && period < clock.Second
 	c.lastSuccess = state.LastSuccessFire(spec)
 	c.lastAttempt = state.FailureIsFinal(spec, &c.Run, now.Store)

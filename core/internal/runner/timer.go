@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"time"
@@ -26,15 +27,13 @@ type startTimer struct {
 	workers *workerPool
 	wake    chan struct{}
 
-	done chan struct{} // closed when the leader goroutine has stopped
-
 	mu     sync.Mutex
 	groups map[clock.Micros][]*Call
 	times  []clock.Micros // the keys of groups, in ascending order
 }
 
 func newStartTimer(c *clock.Clock, workers *workerPool) *startTimer {
-	return &startTimer{clock: c, workers: workers, wake: make(chan struct{}, 1), done: make(chan struct{}), groups: map[clock.Micros][]*Call{}}
+	return &startTimer{clock: c, workers: workers, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*Call{}}
 }
 
 // add schedules a run to start at the given time, or immediately if that has passed.
@@ -53,134 +52,43 @@ func (t *startTimer) add(c *Call, at clock.Micros) {
 	}
 }
 
-// lead starts each group of runs when it is due, until stop is closed or another goroutine takes over.
-//
-// The leader executes brief runs itself, because waking another goroutine costs more than most handlers
-// do. If those runs take longer than a millisecond, a new goroutine becomes the leader.
-func (t *startTimer) lead(stop <-chan struct{}) {
-	leads := true
-	defer func() {
-		if leads { // a handler called runtime.Goexit
-			go t.lead(stop)
-		}
-	}()
-
+// run passes each group of runs to the workers when it is due, until ctx ends.
+func (t *startTimer) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
 		select {
-		case <-stop:
-			leads = false
-			close(t.done)
+		case <-ctx.Done():
 			return
 		case <-t.wake:
 		case <-timer.C:
 		}
-
-		wait := t.startDue(stop, &leads)
-		if !leads {
-			return
-		}
-		timer.Reset(wait)
+		timer.Reset(t.startDue())
 	}
 }
 
-// startDue starts every group that is due, and returns how long the leader may wait afterwards.
-// It returns early if *leads becomes false.
-func (t *startTimer) startDue(stop <-chan struct{}, leads *bool) time.Duration {
-	napped := false // at most one precise sleep for each wake-up
-	for {
-		// Reread the clock, because Runner.execute requeues a run if the clock has stepped back.
+// startDue starts the groups that are due, and returns the time until the next one.
+func (t *startTimer) startDue() time.Duration {
+	for napped := false; ; napped = true {
 		now := t.clock.StoreTime()
-		group, next, size := t.pop(now)
-		if group != nil {
-			t.start(group, stop, leads)
-			if !*leads {
-				return 0
-			}
-			continue
-		}
-		if next == 0 {
-			return time.Hour // nothing is scheduled; add will signal wake
-		}
+		due, next, size := t.pop(now)
+		t.workers.push(due)
 
-		wait := min(maxSleep, (next*clock.Millisecond - now).Duration())
-		if size < minBurstSize || napped {
+		wait := min(maxSleep, (next - now).Duration())
+		switch {
+		case size == 0:
+			return time.Hour // add signals wake
+		case size < minBurstSize || napped:
 			return wait
-		}
-		if wait > timerSlack {
+		case wait > timerSlack || len(due) > 0: // the system call would keep a CPU from the workers
 			return wait - timerSlack
 		}
 		sleepExactly(wait)
-		napped = true
 	}
 }
 
-// start executes a group on the leader goroutine if it is brief and a worker is free.
-// Otherwise it passes the group to the worker pool.
-func (t *startTimer) start(group []*Call, stop <-chan struct{}, leads *bool) {
-	if canRunInline(group) && t.workers.enter() {
-		t.runInline(group, stop, leads)
-	} else {
-		t.workers.push(group)
-	}
-}
-
-// maxInlineRuns is roughly the number of brief runs that one goroutine executes in a millisecond.
-const maxInlineRuns = 512
-
-// canRunInline reports whether one goroutine can probably execute the whole group within a
-// millisecond. A single run of unknown duration also qualifies.
-func canRunInline(group []*Call) bool {
-	if len(group) == 1 && group[0].durationUnknown {
-		return true
-	}
-	return len(group) <= maxInlineRuns && !slices.ContainsFunc(group, func(c *Call) bool { return !c.brief })
-}
-
-// runInline executes a group on the leader goroutine. If that takes more than a millisecond, it
-// starts a new leader, passes the remaining runs to the worker pool and sets *leads to false.
-func (t *startTimer) runInline(group []*Call, stop <-chan struct{}, leads *bool) {
-	sortByPriority(group)
-	var mu sync.Mutex
-	left := group
-	done := false
-
-	handover := time.AfterFunc(time.Millisecond, func() {
-		mu.Lock()
-		defer mu.Unlock()
-		if !done {
-			*leads = false
-			t.workers.push(left)
-			left = nil
-			go t.lead(stop)
-		}
-	})
-	defer func() {
-		handover.Stop()
-		mu.Lock()
-		done = true
-		rest := left // not empty if a handler called runtime.Goexit
-		mu.Unlock()
-		t.workers.leave()
-		t.workers.push(rest)
-	}()
-	for {
-		mu.Lock()
-		if len(left) == 0 {
-			mu.Unlock()
-			return
-		}
-		c := left[0]
-		left = left[1:]
-		mu.Unlock()
-		t.workers.run(c)
-	}
-}
-
-// pop removes the groups that are due, and returns them as one. The tasks of a backlog have different
-// due times, and would otherwise each block the leader for a millisecond. If no group is due, pop
-// returns the next one's due time in milliseconds and its size.
+// pop removes the groups that are due, and returns them as one. It also returns the due time and the size
+// of the next group.
 func (t *startTimer) pop(now clock.Micros) (due []*Call, next clock.Micros, size int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -193,8 +101,8 @@ func (t *startTimer) pop(now clock.Micros) (due []*Call, next clock.Micros, size
 		delete(t.groups, t.times[0])
 		t.times = t.times[1:]
 	}
-	if due == nil && len(t.times) > 0 {
-		return nil, t.times[0], len(t.groups[t.times[0]])
+	if len(t.times) > 0 {
+		return due, t.times[0] * clock.Millisecond, len(t.groups[t.times[0]])
 	}
 	return due, 0, 0
 }

@@ -2,21 +2,18 @@ package runner
 
 import (
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// Brief runs with the same fire time execute on the timer's goroutine, highest priority first.
+// Brief runs with the same fire time share a few goroutines, highest priority first.
 // A run that blocks or calls runtime.Goexit must not delay the others.
-func TestBlockedInlineRunDelaysNoOthers(t *testing.T) {
+func TestBlockedRunDelaysNoOthers(t *testing.T) {
 	t.Parallel()
 	for name, ends := range map[string]bool{"ends the goroutine": true, "is long": false} {
 		t.Run(name, func(t *testing.T) {
@@ -24,8 +21,8 @@ func TestBlockedInlineRunDelaysNoOthers(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				var mu sync.Mutex
 				var ran []int
-				c, stop := clock.New(nil), make(chan struct{})
-				work := &workerPool{limit: 8, idle: func() {}, run: func(h *Call) {
+				c := clock.New(nil)
+				work := &workerPool{limit: 2, idle: func() {}, run: func(h *Call) {
 					mu.Lock()
 					ran = append(ran, h.priority)
 					mu.Unlock()
@@ -38,7 +35,7 @@ func TestBlockedInlineRunDelaysNoOthers(t *testing.T) {
 					}
 				}}
 				s := newStartTimer(c, work)
-				go s.lead(stop)
+				go s.run(t.Context())
 				add := func(priority int, at clock.Micros) {
 					s.add(&Call{priority: priority, brief: true}, at)
 				}
@@ -48,8 +45,8 @@ func TestBlockedInlineRunDelaysNoOthers(t *testing.T) {
 				}
 				time.Sleep(1100 * time.Millisecond)
 				mu.Lock()
-				if len(ran) != 10 || !slices.Equal(ran[:3], []int{9, 8, 7}) {
-					t.Errorf("ran %v, want all of 0 to 9, and 9, 8 and 7 first", ran)
+				if len(ran) != 10 || ran[0] < 8 {
+					t.Errorf("ran %v, want all of 0 to 9, and 9 or 8 first", ran)
 				}
 				mu.Unlock()
 				add(0, c.Now().Store)
@@ -59,45 +56,7 @@ func TestBlockedInlineRunDelaysNoOthers(t *testing.T) {
 					t.Error("what was due later did not run")
 				}
 				mu.Unlock()
-				close(stop)
 				time.Sleep(time.Minute)
-			})
-		})
-	}
-}
-
-// The timer uses worker goroutines only for runs that are not brief.
-func TestTimerRunsBriefRunsInline(t *testing.T) {
-	t.Parallel()
-	brief, first, long := [2]bool{true, false}, [2]bool{false, true}, [2]bool{}
-	for _, tt := range []struct {
-		name  string
-		group [][2]bool // brief and durationUnknown of each run
-		here  bool
-	}{
-		{"brief ones", [][2]bool{brief, brief, brief}, true},
-		{"the first of a job", [][2]bool{first}, true},
-		{"the first of two jobs", [][2]bool{first, first}, false},
-		{"a long one", [][2]bool{long}, false},
-		{"a long one among brief ones", [][2]bool{brief, long}, false},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			bubble.Test(t, func(t *testing.T) {
-				c, stop := clock.New(nil), make(chan struct{})
-				work := &workerPool{limit: 8, idle: func() {}, run: func(*Call) {}}
-				s := newStartTimer(c, work)
-				go s.lead(stop)
-				due := c.Now().Store + clock.Second
-				for _, h := range tt.group {
-					s.add(&Call{Spec: &jobdef.Spec{}, brief: h[0], durationUnknown: h[1]}, due)
-				}
-				time.Sleep(2 * time.Second)
-				if here := work.progress().taken == 0; here != tt.here {
-					t.Errorf("run by the leader: %v, want %v", here, tt.here)
-				}
-				close(stop)
-				synctest.Wait()
 			})
 		})
 	}
@@ -121,9 +80,7 @@ func TestTimerWaitsAfterClockStepsBack(t *testing.T) {
 			}
 			dispatchedAgain <- c.Now().Store
 		}}
-		stop := make(chan struct{})
-		defer close(stop)
-		go s.lead(stop)
+		go s.run(t.Context())
 
 		s.add(&Call{brief: true}, due)
 		if at := <-dispatchedAgain; at != due {

@@ -48,7 +48,7 @@ type Outcome uint8
 // The outcomes of a request.
 const (
 	Granted Outcome = iota // a slot is reserved for the request
-	Refused                // the group is full; the request stays, and see Table.KeepWorkerFor
+	Refused                // the group is full or its write has failed; the request stays
 	Expired                // the reserved slot was released before it was used
 )
 

@@ -1,2 +1,0 @@
-// Package pod finds due jobs, claims them and runs their handlers.
-package pod
