@@ -37,7 +37,7 @@ func (h *podHost) auditDuty() duty.Duty {
 		if !h.pod.Status().Move().HasAllJobs() {
 			return duty.AfterInterval
 		}
-		if err := h.scheduler.trimAudit(ctx, since, now); err == nil { // after an error, the next turn covers the same entries
+		if err := h.scheduler.trimAudit(ctx, since, now); err == nil { // after an error, the next round covers the same entries
 			since = now - clock.Minute
 		}
 		return duty.AfterInterval

@@ -82,7 +82,7 @@ func (h *podHost) censusDuty() duty.Duty {
 func (h *podHost) takeCensus(ctx context.Context) time.Duration {
 	recs, err := h.scheduler.store.Get(ctx, GetQuery{Keys: []string{keyspace.CensusKey}, Spec: true})
 	if err != nil {
-		h.pod.Status().Store.ReadFailed(err)
+		h.pod.Status().Store.Failed(err)
 		return censusRound
 	}
 	c, err := decodeCensus(&recs[0])

@@ -42,7 +42,7 @@ func (d *Dispatcher) Observe(o *Observation) {
 			d.setStage(t, Waiting)
 		}
 		t.refresh(o)
-		d.adopt(t, o)
+		d.ownGuest(t, o)
 	}
 	d.update(t.lane)
 }

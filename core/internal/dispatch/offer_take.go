@@ -123,8 +123,8 @@ func (l *laneState) nextGuest() *Task {
 	return l.guests[max(0, slices.IndexFunc(l.guests, func(t *Task) bool { return t.offer.urgent }))]
 }
 
-// adopt makes a guest one of the pod's own tasks, if the pod has become its owner.
-func (d *Dispatcher) adopt(t *Task, o *Observation) {
+// ownGuest makes a guest one of the pod's own tasks, if the pod has become its owner.
+func (d *Dispatcher) ownGuest(t *Task, o *Observation) {
 	if !t.Guest() || d.ownLane(o) == nil || !d.belongs(t.lane, o) {
 		return
 	}

@@ -10,28 +10,28 @@ import (
 )
 
 // A Duty is work that a pod repeats in the background, such as trimming the audit log. It uses no
-// worker, and its turns never overlap.
+// worker, and its rounds never overlap.
 type Duty struct {
-	// On selects the pods that do the work. It is evaluated before each turn.
+	// On selects the pods that do the work. It is evaluated before each round.
 	On Rule
 
-	// Interval is the delay before the first turn, and between the end of a turn and the next one.
+	// Interval is the delay before the first round, and between the end of a round and the next one.
 	Interval time.Duration
 
-	// AtStart makes the first turn begin at once.
+	// AtStart makes the first round begin at once.
 	AtStart bool
 
-	// Wake is optional. A signal begins the next turn after WakeDelay, whatever is left of the
-	// interval. The delay lets one turn cover a burst of signals.
+	// Wake is optional. A signal begins the next round after WakeDelay, whatever is left of the
+	// interval. The delay lets one round cover a burst of signals.
 	Wake      <-chan struct{}
 	WakeDelay time.Duration
 
-	// Run performs one turn, and must return when ctx ends. It returns the delay before the next
-	// turn, or AfterInterval.
+	// Run performs one round, and must return when ctx ends. It returns the delay before the next
+	// round, or AfterInterval.
 	Run func(ctx context.Context) (next time.Duration)
 }
 
-// AfterInterval is the result of a turn after which the usual interval applies.
+// AfterInterval is the result of a round after which the usual interval applies.
 const AfterInterval time.Duration = 0
 
 // A Runner runs the duties of one pod, each on its own goroutine.
@@ -62,7 +62,7 @@ func (r *Runner) Start(duties ...Duty) {
 	}
 }
 
-// Stop cancels the duties and waits for the turns in progress.
+// Stop cancels the duties and waits for the rounds in progress.
 func (r *Runner) Stop() {
 	r.mu.Lock()
 	r.cancel()

@@ -20,15 +20,15 @@ func TestTurns(t *testing.T) {
 		duty        Duty
 		takes, next time.Duration
 		wakes       bool  // at 12 seconds, when the pod also starts to claim
-		want        []int // the seconds in which the turns begin
+		want        []int // the seconds in which the rounds begin
 	}{
 		{name: "interval", duty: Duty{On: EveryPod}, want: []int{10, 20, 30}},
 		{name: "at start", duty: Duty{On: EveryPod, AtStart: true}, want: []int{0, 10, 20, 30}},
-		{name: "slow turns do not overlap", duty: Duty{On: EveryPod}, takes: 11 * second, want: []int{10, 31}},
-		{name: "a turn sets the next delay", duty: Duty{On: EveryPod}, next: 8 * second, want: []int{10, 18, 26, 34}},
+		{name: "slow rounds do not overlap", duty: Duty{On: EveryPod}, takes: 11 * second, want: []int{10, 31}},
+		{name: "a round sets the next delay", duty: Duty{On: EveryPod}, next: 8 * second, want: []int{10, 18, 26, 34}},
 		{name: "wake", duty: Duty{On: EveryPod, WakeDelay: second}, wakes: true, want: []int{10, 13, 23, 33}},
-		{name: "wake during a turn", duty: Duty{On: EveryPod}, takes: 5 * second, wakes: true, want: []int{10, 15, 30}},
-		{name: "the rule skips a turn", duty: Duty{On: ClaimingPods}, want: []int{20, 30}},
+		{name: "wake during a round", duty: Duty{On: EveryPod}, takes: 5 * second, wakes: true, want: []int{10, 15, 30}},
+		{name: "the rule skips a round", duty: Duty{On: ClaimingPods}, want: []int{20, 30}},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			start := time.Now()
@@ -50,11 +50,11 @@ func TestTurns(t *testing.T) {
 			}
 			time.Sleep(23 * second)
 			runner.Stop()
-			turns := len(got)
+			rounds := len(got)
 			runner.Start(c.duty)
 			time.Sleep(time.Minute)
-			if !slices.Equal(got, c.want) || turns != len(got) {
-				t.Errorf("%s: turns began at %v, and %d had ended when Stop returned; want %v", c.name, got, turns, c.want)
+			if !slices.Equal(got, c.want) || rounds != len(got) {
+				t.Errorf("%s: rounds began at %v, and %d had ended when Stop returned; want %v", c.name, got, rounds, c.want)
 			}
 		})
 	}

@@ -9,7 +9,7 @@ type Status struct {
 	View     *fleet.View // never nil if Claiming is true
 }
 
-// A Rule reports whether the pod takes the next turn of a duty.
+// A Rule reports whether the pod does the next round of a duty.
 type Rule func(Status) bool
 
 // EveryPod selects every pod, whatever its status.
@@ -26,7 +26,7 @@ func PodsWithoutSession(pod Status) bool { return pod.Session == "" }
 
 // OnePod returns a rule that selects the first pod by name that meets the first requirement. If no pod
 // does, the next requirement applies. The choice needs no write, but two pods with different views
-// can both take a turn, so the work must be safe to repeat.
+// can both do a round, so the work must be safe to repeat.
 func OnePod(requirements ...func(*fleet.Info) bool) Rule {
 	return func(pod Status) bool {
 		if !pod.Claiming {

@@ -89,6 +89,7 @@ func (m *Monitor) emit(err error) {
 // Failed handles the error of a store call. It emits one event for each outage.
 func (m *Monitor) Failed(err error) {
 	switch {
+	case errors.Is(err, context.Canceled):
 	case errors.Is(err, errs.ErrClosed):
 		m.config.Sessions.RequestHeartbeat() // the session manager gets the same error and stops the pod
 	case errors.Is(err, errs.ErrEpoch):
@@ -98,13 +99,6 @@ func (m *Monitor) Failed(err error) {
 		if !m.down.Swap(true) {
 			m.emit(err)
 		}
-	}
-}
-
-// ReadFailed is like Failed, but ignores a read that was cancelled.
-func (m *Monitor) ReadFailed(err error) {
-	if !errors.Is(err, context.Canceled) {
-		m.Failed(err)
 	}
 }
 

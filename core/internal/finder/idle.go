@@ -17,7 +17,7 @@ const (
 	idleMaxSleep      = time.Minute      // longest sleep during an idle period
 )
 
-// An idlePeriod is a time span in which no entry becomes due, so the due-index readers can sleep.
+// An idlePeriod is a time span in which no entry becomes due, so the scans can sleep.
 // It lasts until the earliest entry in the pod's queues. It starts only if no run is active,
 // because a run could create an earlier entry. Any change notification ends the period.
 type idlePeriod struct {
@@ -71,12 +71,10 @@ func (p *idlePeriod) sleep(ctx context.Context, now clock.Reading, margin clock.
 	shortened := p.shortened
 	p.mu.Unlock()
 
-	t := time.NewTimer(wait)
-	defer t.Stop()
 	select {
 	case <-ctx.Done():
 	case <-shortened:
-	case <-t.C:
+	case <-time.After(wait):
 	}
 	return true
 }

@@ -38,7 +38,7 @@ func (r *reader) readMonitoringJobs(ctx context.Context) int {
 	query := storetype.ListQuery{Prefix: keyspace.JobPrefix + jobdef.MonitoringPrefix, Limit: LargePage}
 	for page, err := range storeio.ListPages(ctx, r.Client.Store.List, query) {
 		if err != nil {
-			r.Monitor.ReadFailed(err)
+			r.Monitor.Failed(err)
 			break
 		}
 		pages++

@@ -57,7 +57,7 @@ func (f *Finder) next(ctx context.Context, s *scan) ([]storetype.Record, error) 
 	page, err := f.Client.Store.Due(ctx, s.DueQuery)
 	switch {
 	case err != nil:
-		f.Monitor.ReadFailed(err)
+		f.Monitor.Failed(err)
 		return nil, err
 	case len(page) == 0:
 		s.end()
@@ -85,7 +85,7 @@ func (f *Finder) get(ctx context.Context, query storetype.GetQuery) ([]storetype
 	defer cancel()
 	recs, err := f.Client.Store.Get(ctx, query)
 	if err != nil {
-		f.Monitor.ReadFailed(err)
+		f.Monitor.Failed(err)
 	}
 	return recs, err
 }
@@ -142,11 +142,9 @@ const forever = time.Duration(math.MaxInt64)
 
 // wait pauses until the time has passed or the scan is hurried. It returns false if ctx has ended.
 func (p *pacer) wait(ctx context.Context, pause time.Duration) bool {
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
-	case <-timer.C:
+	case <-time.After(pause):
 	case <-p.wake:
 	}
 	return ctx.Err() == nil

@@ -57,7 +57,7 @@ func (f *Finder) subscribe(ctx context.Context) {
 		err := f.Client.Store.Watch(ctx, f.noteChange)
 		reread.Stop()
 		if err != nil {
-			f.Monitor.ReadFailed(err)
+			f.Monitor.Failed(err)
 			clock.Sleep(ctx, time.Second)
 		}
 	}

@@ -27,7 +27,7 @@ func (j *Job) IsMonitoring() bool {
 	switch {
 	case j.Group != "" || j.EveryPod != "":
 		return false
-	case j.IsDelivery():
+	case j.IsNotification():
 		return strings.HasPrefix(j.ID, notifierID+":"+j.HandlerName()+":") // as the notifier names it
 	}
 	return j.ID == HeartbeatID || !j.NeedsWorker()
@@ -37,12 +37,12 @@ func (j *Job) IsMonitoring() bool {
 // deliveries do not, because alerts must also be sent while every worker is busy.
 func (j *Job) NeedsWorker() bool {
 	isNotifier := j.ID == notifierID && j.HandlerName() == notifierID
-	return !isNotifier && !j.IsDelivery()
+	return !isNotifier && !j.IsNotification()
 }
 
-// IsDelivery reports whether the job is a one-off job that passes a notification to a handler. An
+// IsNotification reports whether the job is a one-off job that passes a notification to a handler. An
 // edit can give it a group or target pods, and pods then treat it like any other job.
-func (j *Job) IsDelivery() bool {
+func (j *Job) IsNotification() bool {
 	return j.Schedule.Fixed() != 0 && strings.HasPrefix(j.ID, notifierID+":") && j.Group == "" && j.EveryPod == "" && !j.IsTask()
 }
 
@@ -50,7 +50,7 @@ func (j *Job) IsDelivery() bool {
 // created the delivery.
 type Receiver struct{ Handler, Name string }
 
-// Receiver returns the destination of a job for which [Job.IsDelivery] is true.
+// Receiver returns the destination of a job for which [Job.IsNotification] is true.
 func (j *Job) Receiver() Receiver {
 	return Receiver{Handler: j.HandlerName(), Name: j.Labels[notifykey.ReceiverLabel]}
 }

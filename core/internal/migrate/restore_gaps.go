@@ -63,7 +63,7 @@ func (l *gapLog) restartedJobs() []string {
 // skippedAmong returns the skipped fire times among the outcomes of a job. It leaves out the
 // notifier's checks, because the next check makes up for them.
 func skippedAmong(job *jobdef.Job, ended []step.EndedRun) []SkippedRange {
-	if jobdef.OfNotifier(job.ID) && !job.IsDelivery() {
+	if jobdef.OfNotifier(job.ID) && !job.IsNotification() {
 		return nil
 	}
 	var ranges []SkippedRange

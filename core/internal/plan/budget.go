@@ -67,7 +67,7 @@ func (p *Plan) Budget(spec *jobdef.Spec, aheadOfOrder bool) int {
 	switch {
 	case !p.MayClaim():
 		return 0
-	case spec.IsDelivery():
+	case spec.IsNotification():
 		return p.config.Workers - p.receiverOf(spec).active
 	case !spec.NeedsWorker():
 		return 1

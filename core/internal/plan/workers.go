@@ -46,7 +46,7 @@ func (p *Plan) Occupy(spec *jobdef.Spec, from clock.Micros) {
 		if from > p.now.Store {
 			l.early = slices.Insert(l.early, l.startingBy(from), from)
 		}
-	case spec.IsDelivery():
+	case spec.IsNotification():
 		p.receiverOf(spec).active++
 	}
 }
@@ -59,7 +59,7 @@ func (p *Plan) Vacate(spec *jobdef.Spec, from clock.Micros) {
 		if n := l.startingBy(from); n > 0 && l.early[n-1] == from {
 			l.early = slices.Delete(l.early, n-1, n)
 		}
-	case spec.IsDelivery():
+	case spec.IsNotification():
 		p.receiverOf(spec).active--
 	}
 }

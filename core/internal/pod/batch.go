@@ -2,10 +2,9 @@ package pod
 
 import (
 	"context"
-	"slices"
+	"sync"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -53,34 +52,24 @@ type commitState struct {
 	overfull       bool          // the latest value of storetype.Applied.Overfull
 	fullReportedAt time.Duration // when a full store was last reported
 	completed      completionLog // recently stored completions
-	spareBatches   []*batch      // free list of batches
-	spareChanges   []*change     // free list of changes
+
+	spareBatches, spareChanges sync.Pool
 }
 
-// recycle puts a batch's buffers on the free list. Every change in the batch must have a definite
-// result, so that nothing still refers to the batch's operations.
+// recycle keeps a batch's buffers for reuse. Every change in the batch must have a definite result, so that
+// nothing still refers to the batch's operations.
 func (c *commitState) recycle(b *batch) {
-	if len(c.spareBatches) == maxBatches || cap(b.states) > plan.MaxBatch<<10 {
-		return
-	}
 	clear(b.jobs)
 	clear(b.ops)
-	c.spareBatches = append(c.spareBatches, &batch{jobs: b.jobs[:0], ops: b.ops[:0], states: b.states[:0]})
+	*b = batch{jobs: b.jobs[:0], ops: b.ops[:0], states: b.states[:0]}
+	c.spareBatches.Put(b)
 }
 
-// maxBatches is the size of the batch free list: one for each batch in flight, plus one for the
-// batch being built.
-const maxBatches = maxCommits + 1
-
-// takeSpare takes a value from a free list, or allocates one if the list is empty.
-func takeSpare[T any](kept *[]*T) *T {
-	last := len(*kept) - 1
-	if last < 0 {
-		return new(T)
+func takeSpare[T any](spares *sync.Pool) *T {
+	if spare, ok := spares.Get().(*T); ok {
+		return spare
 	}
-	v := (*kept)[last]
-	*kept = (*kept)[:last]
-	return v
+	return new(T)
 }
 
 // mayCommit reports whether the pod may send another batch.
@@ -110,16 +99,4 @@ func (pod *Pod) sendBatch(b *batch) {
 		pod.inbox.batches.Put(b)
 		pod.loop.Wake()
 	})
-}
-
-// splitBatch resends a rejected batch in two halves, so that one invalid operation does not block
-// the others.
-func (pod *Pod) splitBatch(b *batch) {
-	for half := range slices.Chunk(b.jobs, (len(b.jobs)+1)/2) {
-		h := &batch{jobs: half, created: b.created}
-		for _, job := range half {
-			h.ops = append(h.ops, *job.change.op)
-		}
-		pod.sendBatch(h)
-	}
 }

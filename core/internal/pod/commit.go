@@ -113,7 +113,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 		job.waitingSince = 0
 	}
 
-	pending := takeSpare(&pod.commits.spareChanges)
+	pending := takeSpare[change](&pod.commits.spareChanges)
 	pending.state = *state
 	pending.effects = *effects
 	pending.events = len(job.events) - len(effects.Remaining)

@@ -57,38 +57,36 @@ func (pod *Pod) handleResults(b *batch, now clock.Reading) {
 		}
 	case errors.Is(b.err, errs.ErrEpoch):
 		pod.store.Block(b.err)
-		pod.retryLater(b, now)
+		pod.retryLater(now.Store+clock.Second, b.jobs...)
 	case errors.Is(b.err, errs.ErrFull):
 		pod.truncateOutputs(b.err, now, b.jobs...)
-		pod.retryLater(b, now)
+		pod.retryLater(now.Store+100*clock.Millisecond, b.jobs...)
 	case errors.Is(b.err, errs.ErrInvalid) && len(b.jobs) > 1:
-		for _, job := range b.jobs {
-			job.inFlight = true
+		for jobs := range slices.Chunk(b.jobs, (len(b.jobs)+1)/2) { // so that one invalid operation does not block the others
+			half := &batch{created: b.created}
+			for _, job := range jobs {
+				half.resend(job)
+			}
+			pod.sendBatch(half)
 		}
-		pod.splitBatch(b)
 	default:
 		if errors.Is(b.err, errs.ErrInvalid) {
 			b.jobs[0].events = nil // the store would reject these events on every retry
 		}
 		pod.store.WriteFailed(b.err, now)
 		pod.store.Failed(b.err)
-		pod.retryLater(b, now)
+		pod.retryLater(now.Store+100*clock.Millisecond, b.jobs...)
 	}
 }
 
-// retryLater schedules a retry for the jobs of a batch that was not applied. Their changes are
-// discarded and recomputed. A change is kept for resending if an earlier send of it may have been
-// applied.
-func (pod *Pod) retryLater(b *batch, now clock.Reading) {
-	for _, job := range b.jobs {
+// retryLater schedules a retry for jobs whose changes were not applied. A change is kept for resending if
+// an earlier send of it may have been applied. The others are computed again.
+func (pod *Pod) retryLater(at clock.Micros, jobs ...*heldJob) {
+	for _, job := range jobs {
 		if job.change.tries == 0 {
 			pod.dropChange(job)
 		}
-		wait := 100 * clock.Millisecond
-		if pod.store.Blocked() {
-			wait = clock.Second
-		}
-		pod.plan.SetTimer(&job.entry, now.Store+wait)
+		pod.plan.SetTimer(&job.entry, at)
 	}
 }
 
@@ -136,10 +134,8 @@ const (
 	maxResendDoublings = 4
 )
 
-// handleRejected schedules a retry after the store has rejected a change. The change is kept for
-// resending only if an earlier send of it may have been applied.
+// handleRejected schedules a retry after the store has rejected a change.
 func (pod *Pod) handleRejected(job *heldJob, err error, now clock.Reading) {
-	pending := job.change
 	if errors.Is(err, errs.ErrFull) {
 		pod.truncateOutputs(err, now, job)
 	} else {
@@ -149,11 +145,8 @@ func (pod *Pod) handleRejected(job *heldJob, err error, now clock.Reading) {
 		pod.host.Emit(report.Event{Kind: report.EventStore, Time: now.Store.Time(), Err: fmt.Errorf("update record %s: %w", job.Rec.Key, err)})
 	}
 
-	pending.tries--
-	if pending.tries == 0 {
-		pod.dropChange(job)
-	}
-	pod.plan.SetTimer(&job.entry, now.Store+clock.Second)
+	job.change.tries--
+	pod.retryLater(now.Store+clock.Second, job)
 }
 
 // handleCommitted updates the held job after its change was committed, and starts the runs that the
@@ -186,9 +179,7 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	}
 
 	*pending = change{}
-	if len(pod.commits.spareChanges) < maxCommits*plan.MaxBatch {
-		pod.commits.spareChanges = append(pod.commits.spareChanges, pending)
-	}
+	pod.commits.spareChanges.Put(pending)
 }
 
 // consumeEvents removes the events that a committed change contained from the job's pending events.

@@ -72,23 +72,19 @@ var errBusy = errors.New("timed out while work was still in progress")
 // waitFor polls done on the event loop until it returns true. It returns errBusy if limit expires
 // first, and errs.ErrClosed if the store is closed.
 func (pod *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error {
-	deadline := time.NewTimer(limit)
-	defer deadline.Stop()
+	deadline := time.After(limit)
 	for {
 		finished := false
 		pod.loop.Call(func(now clock.Reading) { finished = done(now) })
 		if finished {
 			return nil
 		}
-		t := time.NewTimer(20 * time.Millisecond)
 		select {
-		case <-deadline.C:
-			t.Stop()
+		case <-deadline:
 			return errBusy
 		case err := <-pod.fatal:
-			t.Stop()
 			return err
-		case <-t.C:
+		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

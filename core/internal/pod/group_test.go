@@ -70,7 +70,7 @@ func TestGroupSlotOfADeadPodIsFree(t *testing.T) {
 	})
 }
 
-// Runs that wait for a group slot do not occupy worker slots.
+// Runs that wait for a group slot do not occupy workers.
 func TestGroupWaitersUseNoWorkers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)

@@ -109,7 +109,8 @@ func (pod *Pod) prepare(suspended bool, now clock.Reading) { //nolint:revive // 
 	}
 	pod.feed.Readmit()
 
-	conditions := plan.Conditions{ClaimsFrom: pod.store.ClaimsFrom(), Stalled: pod.runner.Stalled(), CPUBound: pod.runner.CPUBound()}
+	conditions := plan.Conditions{ClaimsFrom: pod.store.ClaimsFrom()}
+	conditions.Stalled, conditions.CPUBound = pod.runner.Load(now)
 	if suspended {
 		conditions.ClaimsFrom = clock.Never
 	}

@@ -22,18 +22,7 @@ func (pod *Pod) handleRecord(read *finder.Job, now clock.Reading) {
 	}
 
 	switch {
-	case job.awaitsStore():
-		return
-	case read.Rec.Version == 0:
-		// The read may be stale, so only a write can confirm the deletion. A job without runs is claimed as usual.
-		for _, held := range job.runs {
-			if held.needsRenewal() {
-				job.queueClaimRenewal(held)
-				pod.plan.SetTimer(&job.entry, now.Store)
-			}
-		}
-		return
-	case read.Rec.Version < job.Rec.Version:
+	case job.awaitsStore(), read.Rec.Version < job.Rec.Version: // a missing record is noticed by the next write
 		return
 	case read.Rec.Version == job.Rec.Version && job.Rec.Queue == keyspace.WaitingQueue && (job.turn != nil || job.Spec.Rev == read.Spec.Rev):
 		return // the job keeps its turn, or its place among the chores

@@ -68,7 +68,7 @@ func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
 		}
 		pod.plan.SetTimer(&job.entry, renewal)
 	case job.slot.Reserved() || job.waitingSince != 0: // it has its place
-	case held && !job.IsChore() && !job.Spec.NeedsWorker() && !job.Spec.IsDelivery():
+	case held && !job.IsChore() && !job.Spec.NeedsWorker() && !job.Spec.IsNotification():
 		pod.plan.SetTimer(&job.entry, job.Due)
 	case held:
 		job.wait(pod.plan)
@@ -83,7 +83,7 @@ func (job *heldJob) wait(p *plan.Plan) {
 	switch {
 	case job.IsChore():
 		need = plan.Nothing
-	case job.Spec.IsDelivery():
+	case job.Spec.IsNotification():
 		need = plan.Receiver
 	case simswitch.BreakClaimTime:
 		since = assign.BucketStart(assign.BucketOf(job.Due) + 1)

@@ -44,7 +44,6 @@ type Runner struct {
 
 	progress     poolProgress
 	lastProgress time.Duration // when a worker last took a call or was free
-	stalled      bool
 
 	newlyCancelled eventloop.Mailbox[*Call]
 	cancelled      []*Call // calls that were stopped, and whose handlers have not returned
@@ -138,7 +137,7 @@ func (r *Runner) Advance(now clock.Reading) {
 	if !r.progress.full || r.progress.taken != previous.taken {
 		r.lastProgress = now.Mono
 	}
-	if r.stalled = now.Mono-r.lastProgress > stallThreshold; !r.stalled {
+	if stalled, _ := r.Load(now); !stalled {
 		return
 	}
 
@@ -153,11 +152,10 @@ func (r *Runner) Advance(now clock.Reading) {
 	r.pool.push(kept)
 }
 
-// Stalled reports whether long runs occupy all workers.
-func (r *Runner) Stalled() bool { return r.stalled }
-
-// CPUBound reports whether runs wait although workers are free.
-func (r *Runner) CPUBound() bool { return r.progress.cpuBound }
+// Load reports whether long runs occupy all workers, and whether runs wait although workers are free.
+func (r *Runner) Load(now clock.Reading) (stalled, cpuBound bool) {
+	return now.Mono-r.lastProgress > stallThreshold, r.progress.cpuBound
+}
 
 // Idle reports whether the last results of all calls have been taken.
 func (r *Runner) Idle() bool { return r.busy == 0 }

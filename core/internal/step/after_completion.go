@@ -72,9 +72,9 @@ func (s *stepper) restartInterval(t clock.Micros) {
 	}
 }
 
-// adoptInterval prepares the state for the definition next. A job that gets an "after completion"
+// prepareInterval prepares the state for the definition next. A job that gets an "after completion"
 // schedule counts its first interval from its latest recorded run.
-func (s *stepper) adoptInterval(next *jobdef.Spec) {
+func (s *stepper) prepareInterval(next *jobdef.Spec) {
 	if !next.AfterCompletion() {
 		s.state.IntervalStart = 0
 		return

@@ -118,7 +118,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	if moved {
 		s.pinBackfills()
 	}
-	s.adoptInterval(next)
+	s.prepareInterval(next)
 	s.redefineJoin(next)
 	s.redefine(next)
 	s.startSuccessTimer()

@@ -12,7 +12,7 @@ import (
 // performs no I/O and uses no randomness.
 type Env struct {
 	Now       clock.Micros      // the pod's estimate of the store's time
-	Since     clock.Micros      // when the pod adopted this clock; earlier claim renewals may have used another clock
+	Since     clock.Micros      // when the pod began to use this clock; earlier claim renewals may have used another clock
 	Disturbed clock.Micros      // the latest time at which the pod had no session or a store call failed
 	Lead      clock.Micros      // how long before its fire time a trigger may be claimed
 	TTL       clock.Micros      // how long a claim is valid without renewal
