@@ -208,3 +208,24 @@ func TestTasksUseTheWorkersThatAWritingJobLeaves(t *testing.T) {
 		}
 	})
 }
+
+// A full pod holds many overdue jobs that another pod has run since. They must not keep its next free worker
+// from a task, as they would if the pod lost their claims one by one.
+func TestJobsThatRanElsewhereDelayNoTask(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		const busyFor = 20 * time.Second
+		options := core.Options{Concurrency: 1, Queues: []string{core.DefaultQueue, "tasks"}, Drain: -1}
+		c.StartWith(connect(c, slowWrites(contestWrite)), options, tasksTake(busyFor))
+		c.Start(core.Options{Concurrency: 100}, tasksTake(0))
+		time.Sleep(time.Second)
+
+		due := time.Now().Add(5 * time.Second)
+		for i := range 1000 {
+			c.Put(core.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: core.At(due), Claim: core.ClaimAt})
+		}
+		time.Sleep(time.Until(due) - 100*time.Millisecond) // the first pod has prefetched its share
+		tasks := c.EnqueueSeries(2, core.Task{Queue: "tasks"})
+		time.Sleep(busyFor + time.Second)
+		c.WantRuns(tasks[1], 1)
+	})
+}

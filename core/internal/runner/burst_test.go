@@ -37,8 +37,6 @@ func BenchmarkBurst(b *testing.B) {
 		Loop:     eventloop.New(),
 		Check:    func(*Call, clock.Reading) error { return nil },
 	})
-	r.config.Loop.Begin(b.Context())
-	b.Cleanup(r.config.Loop.Wait)
 	r.Begin(b.Context())
 
 	done := step.State{Recent: []step.RecentOutcome{{Kind: step.Succeeded, Start: 1, End: 2}}}
@@ -61,3 +59,4 @@ func BenchmarkBurst(b *testing.B) {
 type silentListener struct{ report.Listener }
 
 func (silentListener) Wants(report.EventKind) bool { return false }
+func (silentListener) Emit(report.Event)           {}

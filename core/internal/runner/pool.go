@@ -26,33 +26,55 @@ type workerPool struct {
 	watched bool
 }
 
-// initialWorkers is the number of goroutines started for a group of brief runs.
-const initialWorkers = 4
+// briefPerWorker is roughly the number of brief runs that one goroutine executes in a millisecond.
+const briefPerWorker = 512
 
 // briefRun is the duration below which a run counts as brief. A brief run needs neither its own
 // goroutine nor an immediate wake-up of the event loop.
 const briefRun = clock.Millisecond
 
-// push queues runs for execution and starts workers for them.
-func (p *workerPool) push(group []*Call) {
-	if len(group) == 0 {
-		return
+// work queues runs and starts workers for them. The calling goroutine becomes the first of those, unless
+// all workers are busy.
+func (p *workerPool) work(calls []*Call) {
+	if len(calls) > 0 && p.push(calls) {
+		p.serve()
 	}
+}
+
+func (p *workerPool) push(calls []*Call) (callerWorks bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ready = append(p.ready, group...)
+	p.ready = append(p.ready, calls...)
 	sortByPriority(p.ready)
+	if p.workers == p.limit {
+		return false
+	}
 
-	workers := initialWorkers
-	for _, c := range group {
+	p.workers++
+	more := min(len(calls)/briefPerWorker, 3)
+	for _, c := range calls {
 		if !c.brief {
-			workers++
+			more++
 		}
 	}
-	started := p.grow(workers)
+	started := 1 + p.grow(min(more, len(p.ready)-1))
 	if !p.watched && len(p.ready) > started {
 		p.watched = true
 		p.watch()
+	}
+	return true
+}
+
+func (p *workerPool) serve() {
+	defer p.idle()
+	c := p.take()
+	defer func() {
+		if c != nil { // its handler has called runtime.Goexit
+			go p.serve()
+		}
+	}()
+	for ; c != nil; c = p.take() {
+		p.run(c)
 	}
 }
 
@@ -62,7 +84,7 @@ func (p *workerPool) grow(n int) (started int) {
 	started = max(0, min(n, len(p.ready), p.limit-p.workers))
 	for range started {
 		p.workers++
-		go p.work()
+		go p.serve()
 	}
 	return started
 }
@@ -98,29 +120,19 @@ func (p *workerPool) progress() poolProgress {
 	return poolProgress{taken: p.taken, full: full, cpuBound: !full && len(p.ready) > 0}
 }
 
-// takeWaiting removes and returns the queued runs if all workers are busy.
-func (p *workerPool) takeWaiting() []*Call {
+// takeWaiting removes and returns the queued runs if all workers are busy. An every-pod run belongs to this
+// pod, and stays.
+func (p *workerPool) takeWaiting() (taken []*Call) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.workers < p.limit {
-		return nil
-	}
-	all := p.ready
-	p.ready = nil
-	return all
-}
-
-func (p *workerPool) work() {
-	defer p.idle()
-	c := p.take()
-	defer func() {
-		if c != nil { // its handler has called runtime.Goexit
-			go p.work()
+	p.ready = slices.DeleteFunc(p.ready, func(c *Call) bool {
+		leaves := p.workers == p.limit && c.Spec.EveryPod == ""
+		if leaves {
+			taken = append(taken, c)
 		}
-	}()
-	for ; c != nil; c = p.take() {
-		p.run(c)
-	}
+		return leaves
+	})
+	return taken
 }
 
 // take returns the next run for a worker. If there is none, that worker must end.

@@ -51,7 +51,7 @@ type Runner struct {
 	stuck          atomic.Pointer[fleet.Stuck] // counts of cancelled
 }
 
-// New returns a runner that has not been started.
+// New returns the runner of a pod.
 func New(config Config) *Runner {
 	r := &Runner{config: config, results: results{loop: config.Loop}}
 	r.stuck.Store(&fleet.Stuck{})
@@ -60,11 +60,10 @@ func New(config Config) *Runner {
 	return r
 }
 
-// Begin starts the runner, after Config.Loop has begun. The handlers get the values of ctx.
+// Begin sets the context whose values the handlers get. It must precede Add.
 func (r *Runner) Begin(ctx context.Context) {
 	// Repeating the labels spares withClaimLabel a search of all ancestors for each run.
 	r.values = pprof.WithLabels(context.WithoutCancel(ctx), pprof.Labels())
-	r.config.Loop.Go(r.timer.run)
 }
 
 // Add prepares a call for a run that the pod has claimed. state is that of its job after the claim. The
@@ -129,7 +128,7 @@ func (r *Runner) Stop(c *Call, cause error, now clock.Reading) {
 const stallThreshold = 50 * time.Millisecond
 
 // Advance abandons stuck handlers. If long runs occupy all workers, it returns the runs that wait for one, so
-// that other pods can take them and a crash cannot lose them. An every-pod run belongs to this pod, and stays.
+// that other pods can take them and a crash cannot lose them.
 func (r *Runner) Advance(now clock.Reading) {
 	r.checkCancelled(now)
 	previous := r.progress
@@ -137,19 +136,11 @@ func (r *Runner) Advance(now clock.Reading) {
 	if !r.progress.full || r.progress.taken != previous.taken {
 		r.lastProgress = now.Mono
 	}
-	if stalled, _ := r.Load(now); !stalled {
-		return
-	}
-
-	var kept []*Call
-	for _, c := range r.pool.takeWaiting() {
-		if c.Spec.EveryPod != "" {
-			kept = append(kept, c)
-		} else {
+	if stalled, _ := r.Load(now); stalled {
+		for _, c := range r.pool.takeWaiting() {
 			r.Stop(c, context.Canceled, now)
 		}
 	}
-	r.pool.push(kept)
 }
 
 // Load reports whether long runs occupy all workers, and whether runs wait although workers are free.

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"context"
 	"slices"
 	"sync"
 	"time"
@@ -20,89 +19,87 @@ const (
 	maxSleep = 3 * fleet.HeartbeatInterval / 2 // because the store's time can jump
 )
 
-// A startTimer holds claimed runs until their fire times. It groups the runs by millisecond and
-// uses a single timer.
+// A startTimer holds claimed runs until their fire times. It groups the runs by millisecond, and uses a
+// single timer for the first group.
 type startTimer struct {
 	clock   *clock.Clock
 	workers *workerPool
-	wake    chan struct{}
 
 	mu     sync.Mutex
+	timer  *time.Timer
 	groups map[clock.Micros][]*Call
 	times  []clock.Micros // the keys of groups, in ascending order
 }
 
 func newStartTimer(c *clock.Clock, workers *workerPool) *startTimer {
-	return &startTimer{clock: c, workers: workers, wake: make(chan struct{}, 1), groups: map[clock.Micros][]*Call{}}
+	t := &startTimer{clock: c, workers: workers, groups: map[clock.Micros][]*Call{}}
+	t.timer = time.AfterFunc(time.Hour, t.fire)
+	t.timer.Stop()
+	return t
 }
 
 // add schedules a run to start at the given time, or immediately if that has passed.
 func (t *startTimer) add(c *Call, at clock.Micros) {
-	millisecond := (at + clock.Millisecond - 1) / clock.Millisecond
-	t.mu.Lock()
-	first := t.groups[millisecond] == nil
-	t.groups[millisecond] = append(t.groups[millisecond], c)
-	if first {
-		i, _ := slices.BinarySearch(t.times, millisecond)
-		t.times = slices.Insert(t.times, i, millisecond)
-	}
-	t.mu.Unlock()
-	if first {
-		clock.Signal(t.wake)
-	}
-}
-
-// run passes each group of runs to the workers when it is due, until ctx ends.
-func (t *startTimer) run(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.wake:
-		case <-timer.C:
-		}
-		timer.Reset(t.startDue())
-	}
-}
-
-// startDue starts the groups that are due, and returns the time until the next one.
-func (t *startTimer) startDue() time.Duration {
-	for napped := false; ; napped = true {
-		now := t.clock.StoreTime()
-		due, next, size := t.pop(now)
-		t.workers.push(due)
-
-		wait := min(maxSleep, (next - now).Duration())
-		switch {
-		case size == 0:
-			return time.Hour // add signals wake
-		case size < minBurstSize || napped:
-			return wait
-		case wait > timerSlack || len(due) > 0: // the system call would keep a CPU from the workers
-			return wait - timerSlack
-		}
-		sleepExactly(wait)
-	}
-}
-
-// pop removes the groups that are due, and returns them as one. It also returns the due time and the size
-// of the next group.
-func (t *startTimer) pop(now clock.Micros) (due []*Call, next clock.Micros, size int) {
+	at = (at + clock.Millisecond - 1) / clock.Millisecond * clock.Millisecond
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for len(t.times) > 0 && t.times[0]*clock.Millisecond <= now {
-		if group := t.groups[t.times[0]]; due == nil {
-			due = group
-		} else {
-			due = append(due, group...)
-		}
+	t.groups[at] = append(t.groups[at], c)
+	size := len(t.groups[at])
+	if size == 1 {
+		i, _ := slices.BinarySearch(t.times, at)
+		t.times = slices.Insert(t.times, i, at)
+	}
+	if at != t.times[0] || size != 1 && size != minBurstSize {
+		return
+	}
+	if now := t.clock.StoreTime(); at > now {
+		t.arm(now)
+	} else {
+		go t.fire()
+	}
+}
+
+// arm sets the timer for the first group. The caller must hold t.mu.
+func (t *startTimer) arm(now clock.Micros) {
+	wait, burst := t.first(now)
+	if burst && wait > timerSlack {
+		wait -= timerSlack
+	}
+	t.timer.Reset(min(wait, maxSleep))
+}
+
+func (t *startTimer) first(now clock.Micros) (wait time.Duration, burst bool) {
+	return (t.times[0] - now).Duration(), len(t.groups[t.times[0]]) >= minBurstSize
+}
+
+// fire passes the groups that are due to the workers. Each call has a goroutine of its own, which becomes
+// one of them, because waking another goroutine costs more than most handlers do.
+func (t *startTimer) fire() {
+	due, nap := t.pop()
+	if nap > 0 {
+		sleepExactly(nap)
+		due, _ = t.pop()
+	}
+	t.workers.work(due)
+}
+
+// pop removes the groups that are due, and returns them as one. If there is none, but a burst is imminent,
+// it returns the time until then.
+func (t *startTimer) pop() (due []*Call, nap time.Duration) {
+	now := t.clock.StoreTime()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for ; len(t.times) > 0 && t.times[0] <= now; t.times = t.times[1:] {
+		due = append(due, t.groups[t.times[0]]...)
 		delete(t.groups, t.times[0])
-		t.times = t.times[1:]
 	}
-	if len(t.times) > 0 {
-		return due, t.times[0] * clock.Millisecond, len(t.groups[t.times[0]])
+	if len(t.times) == 0 {
+		t.timer.Stop()
+		return due, 0
 	}
-	return due, 0, 0
+	t.arm(now)
+	if wait, burst := t.first(now); due == nil && burst && wait <= timerSlack {
+		return nil, wait
+	}
+	return due, 0
 }

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// Brief runs with the same fire time share a few goroutines, highest priority first.
+// Brief runs with the same fire time share a goroutine, highest priority first.
 // A run that blocks or calls runtime.Goexit must not delay the others.
 func TestBlockedRunDelaysNoOthers(t *testing.T) {
 	t.Parallel()
@@ -22,7 +23,7 @@ func TestBlockedRunDelaysNoOthers(t *testing.T) {
 				var mu sync.Mutex
 				var ran []int
 				c := clock.New(nil)
-				work := &workerPool{limit: 2, idle: func() {}, run: func(h *Call) {
+				work := &workerPool{limit: 8, idle: func() {}, run: func(h *Call) {
 					mu.Lock()
 					ran = append(ran, h.priority)
 					mu.Unlock()
@@ -35,7 +36,6 @@ func TestBlockedRunDelaysNoOthers(t *testing.T) {
 					}
 				}}
 				s := newStartTimer(c, work)
-				go s.run(t.Context())
 				add := func(priority int, at clock.Micros) {
 					s.add(&Call{priority: priority, brief: true}, at)
 				}
@@ -45,8 +45,8 @@ func TestBlockedRunDelaysNoOthers(t *testing.T) {
 				}
 				time.Sleep(1100 * time.Millisecond)
 				mu.Lock()
-				if len(ran) != 10 || ran[0] < 8 {
-					t.Errorf("ran %v, want all of 0 to 9, and 9 or 8 first", ran)
+				if len(ran) != 10 || !slices.Equal(ran[:3], []int{9, 8, 7}) {
+					t.Errorf("ran %v, want all of 0 to 9, and 9, 8 and 7 first", ran)
 				}
 				mu.Unlock()
 				add(0, c.Now().Store)
@@ -80,7 +80,6 @@ func TestTimerWaitsAfterClockStepsBack(t *testing.T) {
 			}
 			dispatchedAgain <- c.Now().Store
 		}}
-		go s.run(t.Context())
 
 		s.add(&Call{brief: true}, due)
 		if at := <-dispatchedAgain; at != due {
