@@ -105,13 +105,13 @@ const (
 // A pace limits how often a scan reads.
 type pace struct {
 	interval time.Duration // the shortest pause
-	ratio    time.Duration // the pause lasts this many times as long as the work before it
+	ratio    int64         // the pause lasts this many times as long as the work before it
 	longest  time.Duration
 }
 
 // pauseAfter returns the pause after work that has taken the given time.
 func (p pace) pauseAfter(took time.Duration) time.Duration {
-	return max(p.interval, min(p.ratio*took, p.longest))
+	return max(p.interval, min(time.Duration(p.ratio)*took, p.longest))
 }
 
 // A pacer makes the goroutine of a scan wait, and lets other goroutines hurry it. A reason stays pending

@@ -95,7 +95,6 @@ type Request struct {
 	Since clock.Micros // when the run was due
 }
 
-
 // A usage counts the slots of a group.
 type usage struct {
 	taken    int
