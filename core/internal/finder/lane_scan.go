@@ -101,7 +101,7 @@ func (r *reader) scanHeads(ctx context.Context, lanes Lanes) {
 		plain:  region{first: lane.FirstPlainLine, end: lane.FirstGroupLine},
 		groups: region{first: lane.FirstGroupLine, end: lane.EndOfLines},
 	}
-	r.heads.note(announced)
+	r.heads.note(announced) // a pending reason wakes nothing; see staysEmpty
 	for pause := maxScanRest; r.heads.wait(ctx, pause); {
 		if !r.TakesTasks() || simswitch.BreakLines {
 			pause = maxScanRest

@@ -101,7 +101,7 @@ func (p *Plan) NoteClaim(spec *jobdef.Spec, due clock.Micros) {
 
 // A Backlog describes how well the pod keeps up with its jobs.
 type Backlog struct {
-	Behind    bool // a job is more than 20 ms overdue
+	Behind    bool // a job that does not run yet has been due for more than 20 ms
 	Overload  bool // claims are late because the pod or the store cannot keep up
 	DueChores int  // all chores, if the first is due
 	Grace     clock.Micros
@@ -111,7 +111,6 @@ type Backlog struct {
 type Load struct {
 	Backlog
 
-	Claimed   int           // runs that have a worker or will need one
 	Free      int           // workers, including the reserved ones
 	Claimable int           // the most runs that the pod could claim, early or not
 	NoBudget  bool          // no job without a group slot can be claimed
@@ -123,8 +122,7 @@ type Load struct {
 func (p *Plan) Load() Load {
 	oldest, allowance := p.waiting.oldest(), p.earlyAllowance()
 	load := Load{
-		Backlog:   Backlog{Behind: oldest < p.now.Store-20*clock.Millisecond, Grace: p.Grace()},
-		Claimed:   p.workers.claimed,
+		Backlog:   Backlog{Behind: p.waiting.behind(p.now.Store - 20*clock.Millisecond), Grace: p.Grace()},
 		Free:      p.free(),
 		Claimable: max(0, allowance, p.free()),
 		NoBudget:  allowance <= p.keptForSlots(),

@@ -53,6 +53,18 @@ func (h *heap) time() clock.Micros {
 
 func (h *heap) first() *Entry { return h.items[0].node.entry }
 
+// hasBefore reports whether the subtree at item i has a matching entry whose time is before t.
+func (h *heap) hasBefore(i int, t clock.Micros, matches func(*Entry) bool) bool {
+	if i >= len(h.items) || h.items[i].when >= t {
+		return false
+	}
+	found := matches(h.items[i].node.entry)
+	for child := arity*i + 1; !found && child <= arity*i+arity; child++ {
+		found = h.hasBefore(child, t, matches)
+	}
+	return found
+}
+
 func (h *heap) shift(by clock.Micros) {
 	for i := range h.items {
 		h.items[i].when += by

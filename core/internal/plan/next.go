@@ -15,7 +15,7 @@ type Kind uint8
 // The kinds of actions.
 const (
 	None        Kind = iota // nothing, until the time to wake or until a worker becomes free
-	Write                   // compute the job's next state, because its timer has rung; see Plan.Budget
+	Write                   // compute the job's next state, because its timer has fired; see Plan.Budget
 	Claim                   // the same for a job that is first in the order
 	ClaimTask               // claim the first loaded task
 	PreemptTask             // return that task to its lane, because a job has taken its worker

@@ -42,7 +42,8 @@ type Entry struct {
 
 	timer, place, deadline node
 
-	flexible    bool // the timer may ring early if a batch is sent anyway
+	need        Need
+	flexible    bool // the timer may fire early if a batch is sent anyway
 	reservation Reservation
 }
 
@@ -88,7 +89,7 @@ func (p *Plan) Prepare(conditions Conditions) {
 }
 
 // Rewind shifts the timers and reservations after the store's time has stepped back. The places in the
-// order are due times, which stay valid.
+// order are mostly due times, and stay as they are.
 func (p *Plan) Rewind(back clock.Micros) {
 	p.timers.shift(-back)
 	p.workers.shift(-back)

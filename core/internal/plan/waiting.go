@@ -14,6 +14,7 @@ type Need uint8
 // The needs of a waiting job.
 const (
 	Worker         Need = iota // a free worker once it is due
+	FurtherWorker              // the same for a job that already runs on the pod
 	WorkerForSlot              // the same for a job that has a group slot
 	EarlyAllowance             // room among the early claims, shortly before it is due
 	Receiver                   // room among the notifications of its receiver
@@ -37,7 +38,7 @@ func newWaiting(queues int) waiting {
 func (p *Plan) Wait(e *Entry, spec *jobdef.Spec, need Need, since clock.Micros) {
 	var h *heap
 	switch w := &p.waiting; need {
-	case Worker:
+	case Worker, FurtherWorker:
 		h = &w.queues[len(w.queues)-1]
 		if i := slices.Index(p.config.Queues, spec.QueueName()); i >= 0 {
 			h = &w.queues[i]
@@ -51,6 +52,7 @@ func (p *Plan) Wait(e *Entry, spec *jobdef.Spec, need Need, since clock.Micros) 
 	case Nothing:
 		h = &w.chores
 	}
+	e.need = need
 	h.push(e, &e.place, since, spec.Priority)
 }
 
@@ -103,6 +105,17 @@ func (w *waiting) duePriority(now clock.Micros) (priority int, due bool) {
 		}
 	}
 	return priority, due
+}
+
+// behind reports whether a job has waited since before t. A job that already runs does not count, because a
+// backfill always wants a further worker.
+func (w *waiting) behind(t clock.Micros) bool {
+	for h := range w.needingWorkers {
+		if h.hasBefore(0, t, func(e *Entry) bool { return e.need != FurtherWorker }) {
+			return true
+		}
+	}
+	return false
 }
 
 // Backlogged reports whether a job has waited so long that the queues are served in rotation.

@@ -53,3 +53,19 @@ func TestCensusRecountsJobsStoredAtTheStartOfAPass(t *testing.T) {
 		}
 	})
 }
+
+// A parallel backfill uses every worker. The census must still count the jobs.
+func TestCensusDuringAParallelBackfill(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(core.Options{Concurrency: 4}, clustertest.SlowJob("report", time.Minute))
+		c.PutUsers(0, core.MaxSurvey+1)
+		c.BackfillDays(core.Job{ID: "report", Handler: "work", Overlap: core.OverlapAllow}, 100)
+		time.Sleep(5 * time.Second)
+		c.Survey()
+		time.Sleep(10*time.Minute + 20*time.Second)
+		v := c.Survey()
+		if v.Census.Counted.IsZero() {
+			t.Errorf("no complete count after ten minutes: %d of %d jobs", v.Census.Jobs, core.MaxSurvey+2)
+		}
+	})
+}

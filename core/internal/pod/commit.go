@@ -48,7 +48,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		pod.host.Emit(report.Event{Kind: report.EventStore, Time: now.Store.Time(), Err: effects.Err})
 		job.events = nil
 		job.writeBy = 0
-		pod.release(job, ampleBudget, now)
+		pod.release(job, 1, now) // a worker would not help
 		return
 	case pod.awaitOutputs(job, effects.Recovered):
 		return

@@ -245,5 +245,5 @@ func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *
 	job.events = nil
 	job.lost = true
 	pod.releaseSlot(job)
-	pod.release(job, ampleBudget, now)
+	pod.release(job, 1, now) // a worker would not help
 }

@@ -59,7 +59,7 @@ func (pod *Pod) followControl(ctx context.Context) time.Duration {
 	return duty.AfterInterval
 }
 
-// readControl reads that state. A pod claims nothing until this has succeeded once.
+// readControl reads the maintenance state and the move. A pod claims nothing until this has succeeded once.
 func (pod *Pod) readControl(ctx context.Context) error {
 	call, cancel := context.WithTimeout(ctx, pod.opts.SessionTTL/2)
 	defer cancel()

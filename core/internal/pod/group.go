@@ -43,11 +43,11 @@ func (pod *Pod) requestSlot(job *heldJob, env *step.Env, now clock.Reading) bool
 		}
 	}
 
-	if job.slot = pod.slots.Ask(job.slot, want); job.slot == want {
+	if job.slot = pod.slots.Ask(job.slot, want); job.slot == want || job.slot.Reserved() { // its answer may still be queued
 		pod.plan.Release(&job.entry, plan.ForSlotRequest, plan.ForSlot)
-		if want.Pending() && (job.turn != nil || pod.slots.WorthAWorker(want)) {
-			pod.plan.Reserve(&job.entry, job.reservation(plan.ForSlotRequest, now.Store, pod.plan.ResponseDeadline()))
-		}
+	}
+	if want.Pending() && (job.turn != nil || pod.slots.WorthAWorker(want)) {
+		pod.plan.Reserve(&job.entry, job.reservation(plan.ForSlotRequest, now.Store, pod.plan.ResponseDeadline()))
 	}
 	if job.slot.Reserved() || job.turn != nil {
 		return job.slot.Reserved()
@@ -64,7 +64,7 @@ func (job *heldJob) reservation(reason plan.Reason, now, until clock.Micros) pla
 // slotRequest returns the request for the run that the job would claim if it had a slot, or nil.
 func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) *slots.Request {
 	inOrder := job.aheadOfOrder() || !pod.plan.Backlogged()
-	if !job.Spec.WaitsInLane() && job.Rec.Queue != keyspace.WaitingQueue && inOrder && pod.slots.Budget(job.Spec.Group, pod.slotSupply(now)) > 0 {
+	if !job.Spec.WaitsInLane() && job.Rec.Queue != keyspace.WaitingQueue && inOrder && job.slot.Budget(pod.slotSupply(now)) > 0 {
 		env.Free = 1
 	}
 	if env.Free == 0 {
@@ -140,7 +140,7 @@ func (pod *Pod) handleSlotAnswers(now clock.Reading) {
 		}
 	}
 	for owner := range pod.plan.Owners(plan.ForSlot) {
-		if job := jobOf(owner); pod.slots.KeepWorkerFor(job.slot) <= 0 {
+		if job := jobOf(owner); !job.slot.Refused() || pod.slots.KeepWorkerFor(job.slot) <= 0 {
 			pod.freeKeptWorker(job)
 		}
 	}

@@ -99,7 +99,7 @@ func (pod *Pod) publishStatus(load *plan.Load, now clock.Reading) {
 			admission:   pod.admission.Status(),
 			overrides:   pod.overrides.version,
 		},
-		running:    load.Claimed,
+		running:    pod.runner.Working(),
 		finishing:  pod.runs.finishingQueues(pod.filter, pod.runner),
 		isolating:  pod.feed.Isolating(),
 		neededHelp: pod.feed.NeededHelp(),

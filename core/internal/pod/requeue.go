@@ -48,12 +48,12 @@ func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
 	case job.slot.Reserved():
 		pod.plan.Wait(&job.entry, job.Spec, plan.WorkerForSlot, job.Due)
 	case held && job.waitingSince != 0 && job.Due <= now.Store:
-		pod.plan.Wait(&job.entry, job.Spec, plan.Worker, job.waitingSince)
+		pod.plan.Wait(&job.entry, job.Spec, plan.FurtherWorker, job.waitingSince)
 	default:
 		job.waitingSince = 0
 	}
 
-	// A job with other business is also stepped when it is due, because a renewal or a skipped fire time
+	// A job with events or runs is also stepped when it is due, because a renewal or a skipped fire time
 	// must not wait for a worker. An overdue entry must not make that timer overdue too.
 	switch {
 	case len(job.events) > 0:
@@ -77,7 +77,7 @@ func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
 	}
 }
 
-// wait gives a job without other business its place in the order.
+// wait gives a job without events or runs its place in the order.
 func (job *heldJob) wait(p *plan.Plan) {
 	need, since := plan.Worker, job.Due
 	switch {
@@ -101,9 +101,9 @@ func (job *heldJob) claimableAt(lead clock.Micros) clock.Micros {
 	return job.Due
 }
 
-// release continues after a state transition that has changed nothing, although it had the given budget.
-// A due job that only lacked a worker waits for one. The pod leaves any other entry to another pod's sweep,
-// unless it must try again itself.
+// release continues after a state transition that has changed nothing. budget is how many runs that transition
+// could have claimed. A due job that only lacked a worker waits for one. The pod leaves any other entry to
+// another pod's sweep, unless it must try again itself.
 func (pod *Pod) release(job *heldJob, budget int, now clock.Reading) {
 	inQueue := job.Rec.Queue != keyspace.WaitingQueue
 	due := inQueue && job.Due <= now.Store && pod.holder.willClaim(job, now.Store)
@@ -118,7 +118,7 @@ func (pod *Pod) release(job *heldJob, budget int, now clock.Reading) {
 		job.wait(pod.plan)
 	case lacksWorker: // the place does not depend on the due time, because a backlog of old fire times would take every worker
 		job.waitingSince = cmp.Or(job.waitingSince, now.Store)
-		pod.plan.Wait(&job.entry, job.Spec, plan.Worker, job.waitingSince)
+		pod.plan.Wait(&job.entry, job.Spec, plan.FurtherWorker, job.waitingSince)
 	case inQueue && job.Due > now.Store && !job.lost && pod.holder.keepsEntry(job.Due, now.Store):
 		next = min(next, job.Due)
 	case len(job.runs) == 0:
@@ -128,9 +128,6 @@ func (pod *Pod) release(job *heldJob, budget int, now clock.Reading) {
 		pod.plan.SetTimer(&job.entry, max(next, now.Store+10*clock.Millisecond))
 	}
 }
-
-// ampleBudget is the budget for release if no worker would help.
-const ampleBudget = 1
 
 // forget removes a job from the pod's job table and queues.
 func (pod *Pod) forget(job *heldJob) {

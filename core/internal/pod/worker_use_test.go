@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // These tests count idle workers in simulated time, so the machine's speed does not affect them.
@@ -117,6 +118,19 @@ func TestBacklogWithDistinctDueTimesStartsAtOnce(t *testing.T) {
 		runs := c.Ran("")
 		if spread := runs[len(runs)-1].At.Sub(runs[0].At); len(runs) != workers || spread > 20*time.Millisecond {
 			t.Errorf("%d of %d tasks have started within %v", len(runs), workers, spread)
+		}
+	})
+}
+
+func TestRunningOmitsClaimsInFlight(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		slowClaims := faultstore.Rule{Methods: faultstore.Apply, If: faultstore.KeyPrefix("job/"), Delay: 3 * time.Second}
+		c.StartWith(connect(c, slowClaims), core.Options{}, nil)
+		time.Sleep(2 * time.Second)
+		c.Enqueue(core.Task{ID: "slow"})
+		time.Sleep(2500 * time.Millisecond)
+		if n := c.Survey().Pods[0].Running; n != 0 {
+			t.Errorf("Running is %d, but %d handlers have been called", n, len(c.Ran("")))
 		}
 	})
 }

@@ -63,7 +63,7 @@ func (r *Runner) Results() []*Result {
 	list := r.results.Take()
 	for _, result := range list {
 		if result.Last {
-			r.busy--
+			r.count(result.Call, -1)
 		}
 	}
 	return list

@@ -41,6 +41,7 @@ type Runner struct {
 	pool    *workerPool
 	results results
 	busy    int // calls whose last result has not been taken
+	working int // those of them that need a worker
 
 	progress     poolProgress
 	lastProgress time.Duration // when a worker last took a call or was free
@@ -48,7 +49,7 @@ type Runner struct {
 	newlyCancelled eventloop.Mailbox[*Call]
 	cancelled      []*Call // calls that were stopped, and whose handlers have not returned
 	checkedAt      time.Duration
-	stuck          atomic.Pointer[fleet.Stuck] // counts of cancelled
+	stuck          atomic.Pointer[fleet.Stuck] // the counts of the cancelled calls
 }
 
 // New returns the runner of a pod.
@@ -83,8 +84,18 @@ func (r *Runner) Add(c *Call, state *step.State, now clock.Reading) {
 	c.lastAttempt = state.FailureIsFinal(spec, &c.Run, now.Store)
 	c.checkpoint = state.Checkpoint
 	c.ctx, c.cancel = context.WithCancelCause(withClaimLabel(r.values, c.Run.Claim))
-	r.busy++
+	r.count(c, 1)
 }
+
+func (r *Runner) count(c *Call, by int) {
+	r.busy += by
+	if c.Spec.NeedsWorker() {
+		r.working += by
+	}
+}
+
+// Working returns the number of calls that have a worker or will need one.
+func (r *Runner) Working() int { return r.working }
 
 // Schedule has a call executed when it is due. Any goroutine may call it.
 func (r *Runner) Schedule(c *Call, now clock.Reading) {
@@ -153,7 +164,7 @@ func (r *Runner) Idle() bool { return r.busy == 0 }
 
 // Wait returns how long the event loop may sleep before it calls Advance again.
 func (r *Runner) Wait() time.Duration {
-	if r.busy > r.config.Workers.Total { // runs may be waiting for a worker
+	if r.working > r.config.Workers.Total { // runs may be waiting for a worker
 		return stallThreshold
 	}
 	return math.MaxInt64

@@ -72,7 +72,7 @@ func (t *startTimer) first(now clock.Micros) (wait time.Duration, burst bool) {
 	return (t.times[0] - now).Duration(), len(t.groups[t.times[0]]) >= minBurstSize
 }
 
-// fire passes the groups that are due to the workers. Each call has a goroutine of its own, which becomes
+// fire passes the groups that are due to the workers. Each firing has a goroutine of its own, which becomes
 // one of them, because waking another goroutine costs more than most handlers do.
 func (t *startTimer) fire() {
 	due, nap := t.pop()

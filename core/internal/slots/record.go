@@ -22,7 +22,7 @@ type record struct {
 	busy      bool          // a write is in flight
 	failed    bool          // the latest write has failed
 	uncertain bool          // state may be wrong, after a lost response or a failover
-	outdated  bool          // so may the result of the write in flight
+	outdated  bool          // the result of the write in flight may be wrong too
 	pollAt    time.Duration // when the record is read again if nothing changes
 }
 

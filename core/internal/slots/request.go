@@ -138,10 +138,11 @@ func (t *Table) Requests(name string) int {
 	return 0
 }
 
-// Budget returns how many budgeted requests the pod may send to a group. Without a worker, one pending
-// request stays until it is granted, so that the pod notices a missed slot (R40).
-func (t *Table) Budget(name string, supply Supply) int {
-	if g := t.groups[name]; g != nil && len(g.requests) > 0 && supply.LastWorker != 0 && g.grantedAt <= supply.LastWorker {
+// Budget returns how many budgeted requests the pod may send to the group of a run's latest request, which
+// is nil if it has made none. A run that has asked may keep asking without a worker until it is granted a
+// slot, so that the pod notices a missed slot (R40).
+func (r *Request) Budget(supply Supply) int {
+	if r != nil && len(r.group.requests) > 0 && supply.LastWorker != 0 && r.group.grantedAt <= supply.LastWorker {
 		return max(supply.Workers, 1)
 	}
 	return supply.Workers

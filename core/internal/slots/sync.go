@@ -104,12 +104,12 @@ func (t *Table) groupWrite(g *group) Write {
 	}
 	slices.Sort(w.member.Jobs)
 
-	budget := t.Budget(g.name, t.conditions.Supply)
+	budgeted := 0
 	for _, r := range g.requests {
 		if r.Budgeted {
-			budget--
+			budgeted++
 		}
-		if !r.Budgeted || budget >= 0 {
+		if !r.Budgeted || budgeted <= r.Budget(t.conditions.Supply) {
 			w.requests = append(w.requests, semaphore.Request{Job: r.Job, Limits: r.limits, Since: r.Since})
 		}
 	}

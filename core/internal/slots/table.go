@@ -147,11 +147,11 @@ func (t *Table) Distrust() {
 	}
 }
 
-// Found records that a group's record has an entry of this pod. If the table has forgotten the group, it
-// removes that entry, because no other pod removes the entry of a live pod.
+// Found records that a group's record has an entry of this pod. If the table does not know of that entry, it
+// replaces it, because no other pod removes the entry of a live pod.
 func (t *Table) Found(name string) {
 	isRate := func(r *queueRate) bool { return r.name == name }
-	if t.groups[name] == nil && !slices.ContainsFunc(t.rates, isRate) {
+	if g := t.groups[name]; (g == nil || g.syncedAt == 0) && !slices.ContainsFunc(t.rates, isRate) {
 		t.open(name).distrust()
 	}
 }
