@@ -36,10 +36,7 @@ func (l *Loop) Wake() { clock.Signal(l.wake) }
 func (l *Loop) Woken() <-chan struct{} { return l.wake }
 
 // Post has the loop call f.
-func (l *Loop) Post(f func(clock.Reading)) {
-	l.posted.Put(f)
-	l.Wake()
-}
+func (l *Loop) Post(f func(clock.Reading)) { l.posted.Send(l, f) }
 
 // Call is like Post, but waits until f has returned.
 func (l *Loop) Call(f func(clock.Reading)) {
@@ -69,6 +66,14 @@ func (m *Mailbox[T]) Put(messages ...T) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.list = append(m.list, messages...)
+}
+
+// Send is like Put, and wakes the loop that receives the messages.
+func (m *Mailbox[T]) Send(to *Loop, messages ...T) {
+	if len(messages) > 0 {
+		m.Put(messages...)
+		to.Wake()
+	}
 }
 
 // Len returns the number of messages.

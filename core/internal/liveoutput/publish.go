@@ -98,10 +98,19 @@ func (p *Publisher) publish(ctx context.Context, runs []Source, pods int) {
 		}
 	}
 
+	for _, run := range runs {
+		if p.published[run] == nil && len(p.published) < maxOutputRuns {
+			key := step.OutputKey(run.Job, run.Token)
+			p.published[run] = &publishedOutput{rec: storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, p.config.Stripes)}}
+		}
+	}
+	runs = slices.DeleteFunc(runs, func(run Source) bool { return p.published[run] == nil })
+	slices.SortFunc(runs, func(a, b Source) int { return cmp.Compare(p.published[a].at, p.published[b].at) }) // stalest first
+
 	ended := len(ops)
 	wrote := make([]int64, ended, ended+len(runs))
 	budget := max(outputMinBudget, outputFleetBudget/max(pods, 1))
-	for _, run := range p.stalestFirst(runs) {
+	for _, run := range runs {
 		output := p.published[run]
 		text, n := run.Buffer.since(output.wrote)
 		if len(text) == 0 {
@@ -122,24 +131,6 @@ func (p *Publisher) publish(ctx context.Context, runs []Source, pods int) {
 	if len(ops) > 0 {
 		p.send(ctx, ops, owners, wrote)
 	}
-}
-
-// stalestFirst returns the runs to publish, least recently published first. It tracks at most
-// maxOutputRuns runs.
-func (p *Publisher) stalestFirst(runs []Source) []Source {
-	list := make([]Source, 0, len(runs))
-	for _, run := range runs {
-		if p.published[run] == nil {
-			if len(p.published) >= maxOutputRuns {
-				continue
-			}
-			key := step.OutputKey(run.Job, run.Token)
-			p.published[run] = &publishedOutput{rec: storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, p.config.Stripes)}}
-		}
-		list = append(list, run)
-	}
-	slices.SortFunc(list, func(a, b Source) int { return cmp.Compare(p.published[a].at, p.published[b].at) })
-	return list
 }
 
 // send applies ops to the store and records which of them succeeded. For each operation, owners

@@ -96,7 +96,6 @@ func (pod *Pod) sendBatch(b *batch) {
 		b.applied, b.err = pod.client.Store.Apply(ctx, b.ops)
 		b.received = pod.clock.Now().Mono
 		pod.clock.Observe(b.applied.Now, b.sent, b.received)
-		pod.inbox.batches.Put(b)
-		pod.loop.Wake()
+		pod.inbox.batches.Send(pod.loop, b)
 	})
 }

@@ -124,11 +124,10 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 	pending.handoff = effects.Queue == "" && pod.holder.shouldHandOff(job, effects.Due, now)
 	pod.handOffRetry(job, pending, now)
 	job.handOffWaitingJob(pending, now.Store)
-	if effects.Queue == "" && !pending.handoff {
-		waitsForSlot := env.GroupWait != 0
-		if waitsForSlot || pod.holder.keepsAfterChange(pending, now.Store) {
-			pending.state.Holder = pod.session.id
-		}
+	// The pod keeps the entry if the job waits for a slot here, or if no other pod would read it in time.
+	keeps := env.GroupWait != 0 || len(state.Runs) == 0 && effects.Due != 0 && pod.holder.keepsEntry(effects.Due, now.Store)
+	if keeps && effects.Queue == "" && !pending.handoff {
+		pending.state.Holder = pod.session.id
 	}
 
 	op := pod.opOf(b, job, pending)

@@ -101,12 +101,6 @@ func (h *holder) heldElsewhere(job *finder.Job, now clock.Micros) bool {
 	return false
 }
 
-// keepsAfterChange reports whether this pod must keep the job's entry after the pending change,
-// because no other pod would read the entry in time.
-func (h *holder) keepsAfterChange(pending *change, now clock.Micros) bool {
-	return len(pending.state.Runs) == 0 && pending.effects.Due != 0 && h.keepsEntry(pending.effects.Due, now)
-}
-
 // leftToPrefetch reports whether no pod holds or runs the job, and its entry is in a bucket that
 // the assigned pod has yet to prefetch.
 func (h *holder) leftToPrefetch(job *heldJob, now clock.Micros) bool {

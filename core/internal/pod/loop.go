@@ -52,7 +52,6 @@ func (pod *Pod) runLoop(ctx context.Context) {
 
 // An inbox holds the frequent messages for the event loop. The others are posted as functions.
 type inbox struct {
-	loop    *eventloop.Loop
 	batches eventloop.Mailbox[*batch]
 	reads   eventloop.Mailbox[*finder.Job]
 	hints   eventloop.Mailbox[storetype.Change]
@@ -61,20 +60,6 @@ type inbox struct {
 // maxHints is the maximum number of queued change notifications. Further ones are dropped, and a scan
 // makes up for them.
 const maxHints = 10000
-
-func (in *inbox) read(jobs []*finder.Job) {
-	if len(jobs) > 0 {
-		in.reads.Put(jobs...)
-		in.loop.Wake()
-	}
-}
-
-func (in *inbox) hint(c storetype.Change) {
-	if in.hints.Len() < maxHints {
-		in.hints.Put(c)
-	}
-	in.loop.Wake()
-}
 
 // receive processes what the other goroutines have sent.
 func (pod *Pod) receive(now clock.Reading) {

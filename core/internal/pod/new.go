@@ -43,7 +43,6 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 		runs:      heldRuns{},
 		overrides: heldOverrides{nextEnd: clock.Never},
 	}
-	pod.inbox = &inbox{loop: pod.loop}
 	pod.sessions = fleet.NewSessionManager(client.Store, client.Clock, opts.Name, opts.SessionTTL, pod.sessionHooks())
 	pod.fleet = &fleetState{sessions: pod.sessions, assigner: assign.NewAssigner(stripes), unserved: map[string]clock.Micros{}}
 
@@ -98,7 +97,7 @@ func connectReaders(pod *Pod, stripes int, handlers []string) {
 		Monitor:  pod.store,
 		Listener: pod.host,
 		Loop:     pod.loop,
-		OnJobs:   pod.inbox.read,
+		OnJobs:   func(jobs []*finder.Job) { pod.inbox.reads.Send(pod.loop, jobs...) },
 		OnChange: pod.noteChange,
 	})
 	pod.status = &Status{Store: pod.store, filter: pod.filter, finder: pod.finder, sessions: pod.sessions, session: pod.session, clock: pod.clock}

@@ -37,7 +37,7 @@ type Pod struct {
 	client   *storeio.Client
 	clock    *clock.Clock
 	loop     *eventloop.Loop
-	inbox    *inbox
+	inbox    inbox
 	status   *Status
 	sessions *fleet.SessionManager
 	fatal    chan error // the store was closed

@@ -83,7 +83,9 @@ func (pod *Pod) noteChange(c storetype.Change) {
 	case strings.HasPrefix(c.Key, keyspace.AuditPrefix): // an audit entry makes no job due
 	default:
 		pod.finder.EndIdle(pod.clock.Now())
-		pod.inbox.hint(c)
+		if pod.inbox.hints.Len() < maxHints {
+			pod.inbox.hints.Send(pod.loop, c)
+		}
 	}
 }
 

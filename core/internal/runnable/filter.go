@@ -87,11 +87,10 @@ func (f *Filter) OnHold(queue string) bool {
 // OnlyMonitors reports whether the queue is on hold for this pod, except for its monitoring jobs.
 func (f *Filter) OnlyMonitors(queue string) bool {
 	maintenance := f.maintenance.Load()
-	if maintenance == nil || len(maintenance.Holds) == 0 || maintenance.Cordoned(f.config.Name) {
+	if maintenance == nil || maintenance.Cordoned(f.config.Name) || !f.OnHold(queue) {
 		return false
 	}
-	now := f.config.Client.Clock.StoreTime()
-	return maintenance.OnHold(queue, now) && !maintenance.OnStrictHold(queue, now) && slices.Contains(f.config.Queues, queue)
+	return !maintenance.OnStrictHold(queue, f.config.Client.Clock.StoreTime()) && slices.Contains(f.config.Queues, queue)
 }
 
 // HoldsAny reports whether there is a hold or a cordon that may concern the pod.

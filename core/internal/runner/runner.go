@@ -131,8 +131,7 @@ func (r *Runner) Stop(c *Call, cause error, now clock.Reading) {
 		c.result.Kind = step.Cancelled
 		c.result.At = now.Store
 	}
-	r.results.Put(&c.result)
-	r.config.Loop.Wake()
+	r.results.Send(r.config.Loop, &c.result)
 }
 
 // stallThreshold is how long all workers may be busy without a run starting, before the runs count as long.
