@@ -10,13 +10,14 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // timeline returns the next full minute, a function that sleeps until so many milliseconds after it, and a
 // handler that runs until the time in its task's ID, as in "a-until1500".
 func timeline() (base time.Time, at func(ms int), work core.Handler) {
 	base = time.Now().Truncate(time.Minute).Add(time.Minute)
-	at = func(ms int) { time.Sleep(time.Until(base.Add(time.Duration(ms) * time.Millisecond))) }
+	at = func(ms int) { bubble.Sleep(time.Until(base.Add(time.Duration(ms) * time.Millisecond))) }
 	return base, at, func(_ context.Context, run core.Run) error {
 		_, until, _ := strings.Cut(run.Job, "until")
 		if ms, err := strconv.Atoi(until); err == nil {

@@ -61,7 +61,7 @@ func (r testRunner) expect(after time.Duration, want ...string) {
 	r.t.Helper()
 	var got []string
 	for end := time.Now().Add(after); time.Now().Before(end); {
-		time.Sleep(10 * time.Millisecond)
+		bubble.Sleep(10 * time.Millisecond)
 		r.Advance(r.clock.Now())
 		for _, result := range r.Results() {
 			text := result.Claim
