@@ -88,7 +88,7 @@ func (m *Monitor) probe(ctx context.Context) bool {
 // AdoptRollbacks returns the duties that Config.Adopt needs. After a rollback, the store does not reject
 // a pod that never saw the lost commits. Such a pod still adopts the store on behalf of the others.
 //
-// It adopts a rollback that is reported already before it returns, because the pod would otherwise repeat
+// If a rollback is already reported, it first adopts the store, because the pod would otherwise repeat
 // the fire times whose outcomes were lost. The duty acts on the second report in a row, which gives a
 // rejected pod time to adopt the store itself.
 func (m *Monitor) AdoptRollbacks(ctx context.Context) []duty.Duty {

@@ -75,7 +75,8 @@ func (f *Finder) expiryShare(now clock.Micros) []int {
 
 func (r *reader) expire(ctx context.Context, s scan) {
 	for page := range r.pages(ctx, &s) {
-		if r.post(ctx, page); r.Load().Suspended {
+		r.post(ctx, page)
+		if r.Load().Suspended {
 			return
 		}
 	}

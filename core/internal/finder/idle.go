@@ -108,10 +108,7 @@ func (r *reader) nextDue(ctx context.Context, now clock.Reading) (until clock.Mi
 	horizon := until
 	for _, queue := range r.Queues {
 		recs, err := r.next(ctx, new(rangeOf(queue, r.Stripes, 0, horizon, idleMaxEntries)))
-		if err != nil {
-			return 0
-		}
-		if len(recs) >= idleMaxEntries {
+		if err != nil || len(recs) >= idleMaxEntries {
 			return 0
 		}
 		for i := range recs {

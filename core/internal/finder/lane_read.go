@@ -53,7 +53,10 @@ func (f *Finder) FetchTasks(ctx context.Context, query storetype.GetQuery) ([]di
 		if len(decoded) == 0 {
 			all[i] = f.observe(recs[i : i+1])[0]
 			all[i].Record = &Job{}
-		} else if all[i] = decoded[0].Loaded(now); !all[i].InLane {
+			continue
+		}
+		all[i] = decoded[0].Loaded(now)
+		if !all[i].InLane {
 			f.OnJobs(decoded) // it must leave its line
 		}
 	}

@@ -156,9 +156,10 @@ func (s *headScanner) round(ctx context.Context, now time.Duration) error {
 		if !s.heads.pending(lanesMissing) {
 			s.lanes.HeadsScanned()
 		}
-		if s.fast = s.groups.inPass(); s.fast {
+		if s.groups.inPass() {
 			return nil
 		}
+		s.fast = false
 		completed = lanesMissing
 	}
 
@@ -206,8 +207,10 @@ func (s *headScanner) staysEmpty(ctx context.Context) (bool, error) {
 	default:
 		s.rest = min(2*s.rest, maxScanRest)
 	}
-	if s.heads.note(announced); s.rest > longRest {
+	if s.rest > longRest {
 		s.heads.take(announced)
+	} else {
+		s.heads.note(announced)
 	}
 	return len(page) == 0, err
 }

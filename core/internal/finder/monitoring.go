@@ -13,7 +13,7 @@ import (
 )
 
 // monitoringPoll is the pause between two reads of the monitoring jobs, for each page of records.
-// Finished deliveries are among those records, so there can be many.
+// Finished notifications are among those records, so there can be many.
 const monitoringPoll = time.Second
 
 // findMonitoringJobs finds the due monitoring jobs during a hold, until ctx ends. The due index of a

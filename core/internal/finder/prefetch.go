@@ -12,9 +12,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
-// maxSleep limits a sleep until a store time, because that time can jump.
-const maxSleep = 3 * fleet.HeartbeatInterval / 2
-
 // prefetch reads a queue's entries that are assigned to this pod in each bucket, shortly before the
 // bucket starts.
 func (r *reader) prefetch(ctx context.Context, queue *queueState) {
@@ -31,7 +28,7 @@ func (r *reader) prefetch(ctx context.Context, queue *queueState) {
 			next = bucket // the store's clock may have stepped back
 		}
 		if wait := assign.BucketStart(next) - r.readLead() - now.Store; wait > 0 {
-			clock.Sleep(ctx, min(wait.Duration(), maxSleep))
+			clock.Sleep(ctx, min(wait.Duration(), fleet.MaxSleep))
 			continue
 		}
 
@@ -125,7 +122,8 @@ func (r *shareReader) read(ctx context.Context, s scan) bool {
 		r.post(ctx, page)
 		r.entries += len(page)
 
-		if atOneInstant += len(page); !s.From.Equal(from) {
+		atOneInstant += len(page)
+		if !s.From.Equal(from) {
 			atOneInstant = 0
 		}
 		if atOneInstant < largeInstant || len(s.Stripes) == 1 {

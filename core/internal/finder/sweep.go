@@ -160,7 +160,8 @@ func (s *sweeper) readMain(ctx context.Context) {
 	for range backlogPages {
 		foundWork := s.readMainPage(ctx)
 		now := s.clock.Now()
-		if s.oldPages++; !foundWork || !s.main.inPass() || clock.FromTime(s.main.From) > now.Store-backlogAge {
+		s.oldPages++
+		if !foundWork || !s.main.inPass() || clock.FromTime(s.main.From) > now.Store-backlogAge {
 			s.oldPages = 0
 		}
 		switch {

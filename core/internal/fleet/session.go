@@ -456,3 +456,7 @@ func (m *SessionManager) pollsBetweenHeartbeats() bool {
 	defer m.mu.Unlock()
 	return m.pollBetweenHeartbeats
 }
+
+// MaxSleep limits a pod's sleep until a store time, because that time can jump. It is longer than a
+// heartbeat interval, because a heartbeat wakes most event loops anyway.
+const MaxSleep = 3 * HeartbeatInterval / 2

@@ -34,7 +34,8 @@ func (pod *Pod) requestSlot(job *heldJob, env *step.Env, now clock.Reading) bool
 			env.Free = 0
 			return true
 		}
-		if waiting.Park = pod.shouldPark(job); waiting.Park {
+		waiting.Park = pod.shouldPark(job)
+		if waiting.Park {
 			if _, effects := step.Apply(job.Spec, job.State, job.events, waiting); effects.Queue == keyspace.WaitingQueue {
 				pod.releaseSlot(job)
 				*env = waiting
@@ -43,7 +44,8 @@ func (pod *Pod) requestSlot(job *heldJob, env *step.Env, now clock.Reading) bool
 		}
 	}
 
-	if job.slot = pod.slots.Ask(job.slot, want); job.slot == want || job.slot.Reserved() { // its answer may still be queued
+	job.slot = pod.slots.Ask(job.slot, want)
+	if job.slot == want || job.slot.Reserved() { // the answer that grants a reserved slot may still be queued
 		pod.plan.Release(&job.entry, plan.ForSlotRequest, plan.ForSlot)
 	}
 	if want.Pending() && (job.turn != nil || pod.slots.WorthAWorker(want)) {

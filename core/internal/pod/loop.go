@@ -13,8 +13,6 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-const maxLoopSleep = 3 * fleet.HeartbeatInterval / 2 // longer than a heartbeat, which wakes most loops anyway
-
 // runLoop runs the pod's event loop until ctx ends.
 func (pod *Pod) runLoop(ctx context.Context) {
 	timer := time.NewTimer(0)
@@ -137,7 +135,7 @@ func (pod *Pod) handleClockRewind(now clock.Reading) {
 
 // sleepTime returns the time until the first deadline of any part.
 func (pod *Pod) sleepTime(load *plan.Load, now clock.Reading) time.Duration {
-	next := min(now.Store+clock.FromDuration(maxLoopSleep), pod.overrides.nextEnd)
+	next := min(now.Store+clock.FromDuration(fleet.MaxSleep), pod.overrides.nextEnd)
 	if pod.mayCommit() {
 		_, wake := pod.plan.Next(&plan.Batch{})
 		next = min(next, wake)

@@ -15,8 +15,6 @@ import (
 const (
 	timerSlack   = 1100 * time.Microsecond
 	minBurstSize = 16
-
-	maxSleep = 3 * fleet.HeartbeatInterval / 2 // because the store's time can jump
 )
 
 // A startTimer holds claimed runs until their fire times. It groups the runs by millisecond, and uses a
@@ -65,7 +63,7 @@ func (t *startTimer) arm(now clock.Micros) {
 	if burst && wait > timerSlack {
 		wait -= timerSlack
 	}
-	t.timer.Reset(min(wait, maxSleep))
+	t.timer.Reset(min(wait, fleet.MaxSleep))
 }
 
 func (t *startTimer) first(now clock.Micros) (wait time.Duration, burst bool) {
