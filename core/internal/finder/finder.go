@@ -154,3 +154,9 @@ func (f *Finder) pollInterval() time.Duration {
 	scaled := assign.SweepInterval * time.Duration(len(view.All)) / time.Duration(simswitch.SmallFleet)
 	return max(assign.SweepInterval, min(scaled, maxPollInterval, f.Timeout/4))
 }
+
+// Describe adds the read lead that the pod needs, and its request for sticky assignment, to its heartbeat.
+func (f *Finder) Describe(info *fleet.Info) {
+	info.ReadLead = f.requiredLead()
+	info.Sticky = *f.sticky.Load()
+}

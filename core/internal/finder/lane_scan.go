@@ -34,7 +34,7 @@ type Lanes interface {
 func (f *Finder) SetTakesTasks(takes bool) {
 	f.takesTasks.Store(takes)
 	f.heads.note(lanesMissing)
-	clock.Signal(f.heads.wake)
+	clock.Signal(f.heads.wake) // the reason stays pending while the scan is stopped, so hurry might not wake it
 }
 
 // TakesTasks returns what was set last.

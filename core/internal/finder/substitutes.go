@@ -24,17 +24,13 @@ type substituteRanking struct {
 	needed   bool // some pods of the queue are not substitutes
 }
 
-func newSubstituteRanking(view *fleet.View, queue, session string, stripes int) substituteRanking {
-	pods := view.Substitutes(queue, session)
-	assigner := assign.NewAssigner(stripes)
-	assigner.SetPods(map[string][]assign.Assignee{queue: pods})
-	return substituteRanking{view: view, session: session, assigner: assigner, needed: len(pods) < len(view.Pods[queue])}
-}
-
 // substituteRanking returns the second ranking for the current view.
 func (s *sweeper) substituteRanking(session string) *substituteRanking {
 	if s.substitutes.view != s.view || s.substitutes.session != session {
-		s.substitutes = newSubstituteRanking(s.view, s.queue.name, session, len(s.Stripes))
+		pods := s.view.Substitutes(s.queue.name, session)
+		assigner := assign.NewAssigner(len(s.Stripes))
+		assigner.SetPods(map[string][]assign.Assignee{s.queue.name: pods})
+		s.substitutes = substituteRanking{view: s.view, session: session, assigner: assigner, needed: len(pods) < len(s.view.Pods[s.queue.name])}
 	}
 	return &s.substitutes
 }
@@ -42,9 +38,6 @@ func (s *sweeper) substituteRanking(session string) *substituteRanking {
 // takeMisassigned posts the jobs that the second ranking gives to this pod, and reports whether it has
 // found any. recs are overdue entries that are assigned to other pods.
 func (s *sweeper) takeMisassigned(ctx context.Context, recs []storetype.Record, session string, now clock.Micros) bool {
-	if len(recs) == 0 {
-		return false
-	}
 	ranking := s.substituteRanking(session)
 	if !ranking.needed {
 		return false
@@ -53,7 +46,12 @@ func (s *sweeper) takeMisassigned(ctx context.Context, recs []storetype.Record, 
 	recs = slices.DeleteFunc(recs, func(rec storetype.Record) bool {
 		return !ranking.assigner.OwnsBacklog(&rec, session, now) || strings.Contains(rec.Key, keyspace.TaskMark) // any pod can file a task
 	})
+	lacking := map[string]bool{} // whether some pods lack a handler
 	return s.postWhere(ctx, recs, func(job *Job) bool {
-		return !job.IsChore() && s.Filter.CanRun(job.Spec) && s.view.Audience(s.queue.name, job.Spec.QualifiedHandler()) != 0
+		handler := job.Spec.QualifiedHandler()
+		if _, known := lacking[handler]; !known {
+			lacking[handler] = s.view.Audience(s.queue.name, handler) != 0
+		}
+		return lacking[handler] && !job.IsChore() && s.Filter.CanRun(job.Spec)
 	})
 }

@@ -221,7 +221,7 @@ func (m *model) round() {
 		m.require(at > m.now.Store || m.conditions.CPUBound && at > m.now.Store-50*ms, "a timer has not rung")
 	}
 	l := &m.plan.workers
-	got := [...]int{m.plan.Load().Free, l.forJobs, l.forSlots, l.inFullGroups}
+	got := [...]int{m.plan.Load().Free, l.forJobs, l.forSlots, l.byReason[ForSlot]}
 	want := [...]int{m.free(), m.reservations(ofJob), m.reservations(forGroup), m.reservations(inFullGroup)}
 	m.require(got == want, "the ledger has the counts %v, want %v", got, want)
 	unused := m.free() - min(m.reservations(forGroup), m.quarter()) - len(m.loaded)

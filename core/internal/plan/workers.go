@@ -32,10 +32,10 @@ type ledger struct {
 	claimed int            // runs that are claimed or being claimed, and have not ended
 	early   []clock.Micros // the start times of those that need no worker yet, in ascending order
 
-	upcoming, active heap // reservations, by their start and by their deadline
-	forJobs          int  // active reservations of jobs
-	forSlots         int  // those of them that wait for a group
-	inFullGroups     int  // active reservations with the reason ForSlot
+	upcoming, active heap             // reservations, by their start and by their deadline
+	byReason         [ForSlot + 1]int // active reservations
+	forJobs          int              // those of jobs
+	forSlots         int              // those of jobs that wait for a group
 }
 
 // Occupy records a run from its claim until Vacate. The run needs a worker from the given time on.
@@ -93,9 +93,7 @@ func (l *ledger) activate(e *Entry) {
 }
 
 func (l *ledger) count(r *Reservation, by int) {
-	if r.Reason == ForSlot {
-		l.inFullGroups += by
-	}
+	l.byReason[r.Reason] += by
 	if r.Turn {
 		return
 	}
@@ -121,7 +119,7 @@ func (p *Plan) Reserve(e *Entry, r Reservation) bool {
 		return false
 	}
 	l.release(e)
-	if r.Until <= max(r.From, p.now.Store) || r.Reason == ForSlot && l.inFullGroups >= p.maxForSlots() {
+	if r.Until <= max(r.From, p.now.Store) || r.Reason == ForSlot && l.byReason[ForSlot] >= p.maxForSlots() {
 		return false
 	}
 	e.reservation = r
@@ -154,8 +152,8 @@ func (p *Plan) Expire(yield func(job any) bool) {
 // Owners yields the jobs that have an active reservation for a reason. The caller may release them.
 func (p *Plan) Owners(reason Reason) iter.Seq[any] {
 	var jobs []any
-	for _, it := range p.workers.active.items {
-		if e := it.node.entry; e.reservation.Reason == reason {
+	for i := 0; len(jobs) < p.workers.byReason[reason]; i++ {
+		if e := p.workers.active.items[i].node.entry; e.reservation.Reason == reason {
 			jobs = append(jobs, e.Job)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/finder"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -58,8 +57,8 @@ func jobOf(value any) *heldJob {
 
 // budgetFor returns how many runs of a job the pod may claim while it writes the job's events.
 func (pod *Pod) budgetFor(job *heldJob) int {
-	if job.Spec.WaitsInLane() || job.Rec.Queue == keyspace.WaitingQueue {
-		return 0 // only a turn claims from a lane
+	if job.needsTurn() {
+		return 0
 	}
 	return pod.plan.Budget(job.Spec, job.aheadOfOrder())
 }

@@ -66,7 +66,7 @@ func (job *heldJob) reservation(reason plan.Reason, now, until clock.Micros) pla
 // slotRequest returns the request for the run that the job would claim if it had a slot, or nil.
 func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) *slots.Request {
 	inOrder := job.aheadOfOrder() || !pod.plan.Backlogged()
-	if !job.Spec.WaitsInLane() && job.Rec.Queue != keyspace.WaitingQueue && inOrder && job.slot.Budget(pod.slotSupply(now)) > 0 {
+	if !job.needsTurn() && inOrder && job.slot.Budget(pod.slotSupply(new(pod.plan.Load()), now)) > 0 {
 		env.Free = 1
 	}
 	if env.Free == 0 {
@@ -89,8 +89,8 @@ func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) *slot
 
 // slotSupply returns how many slots the pod can use for jobs. A pod whose workers are busy with short
 // tasks can use one, because the job will get the next worker.
-func (pod *Pod) slotSupply(now clock.Reading) slots.Supply {
-	load, lastTurn := pod.plan.Load(), pod.feed.Activity().LastTurn
+func (pod *Pod) slotSupply(load *plan.Load, now clock.Reading) slots.Supply {
+	lastTurn := pod.feed.Activity().LastTurn
 	supply := slots.Supply{Workers: load.Claimable}
 	if pod.feed.Waiting() && now.Mono-lastTurn < slots.Reservation {
 		supply.Workers = max(supply.Workers, 1)
@@ -194,9 +194,9 @@ func (pod *Pod) freeKeptWorker(job *heldJob) {
 const maxRefusedBytes = 1 << 20
 
 // syncSlots sends the writes that the groups and the queues' rates need.
-func (pod *Pod) syncSlots(now clock.Reading) {
+func (pod *Pod) syncSlots(supply slots.Supply) {
 	mayWrite := pod.session.id != "" && pod.store.Known() && !pod.store.Blocked()
-	conditions := slots.Conditions{Supply: pod.slotSupply(now), MayWrite: mayWrite, RoundTrip: pod.plan.RoundTrip(), Pods: pod.fleet.size()}
+	conditions := slots.Conditions{Supply: supply, MayWrite: mayWrite, RoundTrip: pod.plan.RoundTrip(), Pods: pod.fleet.size()}
 	for _, batch := range pod.slots.Sync(conditions) {
 		pod.loop.Go(func(ctx context.Context) {
 			err := pod.groups.write(ctx, batch)

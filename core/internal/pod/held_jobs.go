@@ -7,7 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/finder"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/slots"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -66,6 +66,11 @@ type change struct {
 // No other change of the job may be computed in that time (R11).
 func (job *heldJob) awaitsStore() bool { return job.inFlight || job.change != nil }
 
+// needsTurn reports whether only the task dispatcher may give the job a worker.
+func (job *heldJob) needsTurn() bool {
+	return job.Spec.WaitsInLane() || job.Rec.Queue == keyspace.WaitingQueue
+}
+
 // hasEvent reports whether an event of the given type is pending for a claim.
 func (job *heldJob) hasEvent(eventType step.EventType, claim string) bool {
 	return slices.ContainsFunc(job.events, func(event step.Event) bool { return event.Type == eventType && event.Claim == claim })
@@ -81,51 +86,4 @@ func returnedEvent(claim string) step.Event {
 func (job *heldJob) claimableAhead() bool {
 	scheduled := job.State.Mode == step.ModeEnabled && job.State.Cursor != 0
 	return scheduled && job.Spec.ClaimsAhead() && job.Due == job.Spec.DueAt(job.State.Cursor)
-}
-
-// A record's time in the due index may be too early but never too late (R22). With exact times,
-// each run updates the index twice: the claim sets the claim's expiry, and the completion sets the
-// next fire time. If a short run is expected, the claim sets the next fire time directly, and the
-// completion leaves the index unchanged.
-//
-// If the run is still active at that fire time, the pod that reads the record only changes its due
-// time to the claim's expiry.
-
-const (
-	earlyDueMaxRun = 200 * clock.Millisecond // maximum duration of the previous run
-	earlyDueMinGap = clock.Second            // minimum time to the next fire time, which is prefetched up to 0.6 s early
-)
-
-// earlyDue returns the job's next fire time if the change claims a run that will probably end well
-// before then. It returns 0 if the index entry must be exact.
-func (job *heldJob) earlyDue(state *step.State, effects *step.Effects) clock.Micros {
-	claimsOnlyRun := len(effects.Start) == 1 && len(state.Runs) == 1
-	scheduled := state.Mode == step.ModeEnabled && state.Cursor != 0
-	if !claimsOnlyRun || !scheduled || effects.Due == 0 {
-		return 0
-	}
-	if o := job.Spec.Overlap; o != jobdef.OverlapSkip && o != jobdef.OverlapQueue {
-		return 0 // the other overlap policies are due at the next fire time anyway
-	}
-
-	next := job.Spec.DueAt(state.Cursor)
-	if next >= effects.Due {
-		return 0
-	}
-	start := max(job.Spec.DueAt(effects.Start[0].Fire), effects.Start[0].At)
-	if next-start < earlyDueMinGap || len(state.Recent) == 0 {
-		return 0
-	}
-
-	last := &state.Recent[len(state.Recent)-1]
-	if last.Kind != step.Succeeded || last.Duration() > earlyDueMaxRun {
-		return 0
-	}
-	return next
-}
-
-// lastRunLong reports whether the job's last run took longer than earlyDueMaxRun.
-func (job *heldJob) lastRunLong() bool {
-	n := len(job.State.Recent)
-	return n > 0 && job.State.Recent[n-1].Duration() > earlyDueMaxRun
 }

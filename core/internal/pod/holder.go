@@ -154,7 +154,7 @@ func namesHolder(record *storetype.Record, session string) bool {
 // releaseWaitingJobs lets pods with free workers take the jobs that wait for group slots, if long runs
 // occupy this pod. The next step of each job makes its entry due again, and names its taker.
 func (pod *Pod) releaseWaitingJobs(now clock.Reading) {
-	if !pod.plan.MayClaim() || pod.slotSupply(now).Workers > 0 {
+	if !pod.plan.MayClaim() || pod.slotSupply(new(pod.plan.Load()), now).Workers > 0 {
 		return
 	}
 	queued := func(run step.Run) bool { return run.Claim == "" && run.Due <= now.Store }

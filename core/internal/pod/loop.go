@@ -39,9 +39,9 @@ func (pod *Pod) runLoop(ctx context.Context) {
 		pod.commitReady(now)
 		pod.feed.Serve(pod.plan.WorkersForTasks()) // again, for the workers that no claim has taken
 		pod.feed.Flush()
-		pod.syncSlots(now)
 
 		load := pod.plan.Load()
+		pod.syncSlots(pod.slotSupply(&load, now))
 		pod.finder.SetLoad(finder.Load{Backlog: load.Backlog, Suspended: suspended, TaskBacklog: pod.feed.Backlogged()}, pod.plan.Waiting)
 		pod.publishStatus(&load, now)
 		timer.Reset(pod.sleepTime(&load, now))

@@ -7,31 +7,29 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/runner"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
-// nextRenewal returns the earliest renewal time of the job's claims, or 0 if no claim needs
-// renewal.
+// nextRenewal returns the earliest renewal time of the job's claims, or clock.Never.
 func (s *ownSession) nextRenewal(job *heldJob) clock.Micros {
-	next := clock.Micros(0)
+	next := clock.Never
 	for _, held := range job.runs {
-		if !held.needsRenewal() {
-			continue
-		}
-		if t := s.renewalTime(held); next == 0 || t < next {
-			next = t
-		}
+		next = min(next, s.renewalTime(held))
 	}
 	return next
 }
 
-// renewalTime returns when a run's claim should be renewed, which is normally half a TTL before it
+// renewalTime returns when a run's claim should be renewed (R8), which is normally half a TTL before it
 // expires. A claim from an earlier session is renewed immediately. A run assigned by another pod is
 // renewed within step.AcceptWithin, to confirm that this pod accepted it.
 func (s *ownSession) renewalTime(held *heldRun) clock.Micros {
-	if s.id != "" && held.owner != s.id {
-		return 1 // the earliest time, because 0 means no renewal
+	switch {
+	case held.lost || held.State() == runner.Finished:
+		return clock.Never
+	case s.id != "" && held.owner != s.id:
+		return 1 // the earliest time
 	}
 	t := held.renewedUntil - s.ttl/2
 	if held.unaccepted {
@@ -43,17 +41,9 @@ func (s *ownSession) renewalTime(held *heldRun) clock.Micros {
 // queueClaimRenewals queues a renewal for each of the job's claims that is due for one.
 func (s *ownSession) queueClaimRenewals(job *heldJob, now clock.Reading) {
 	for _, held := range job.runs {
-		if now.Store >= s.renewalTime(held) && held.needsRenewal() {
-			job.queueClaimRenewal(held)
+		if now.Store >= s.renewalTime(held) && !job.hasEvent(step.EventClaimRenewed, held.Run.Claim) {
+			job.events = append(job.events, step.Event{Type: step.EventClaimRenewed, RunResult: step.RunResult{Claim: held.Run.Claim}})
 		}
-	}
-}
-
-// queueClaimRenewal makes the job's next change renew the run's claim.
-func (job *heldJob) queueClaimRenewal(held *heldRun) {
-	claim := held.Run.Claim
-	if !job.hasEvent(step.EventClaimRenewed, claim) {
-		job.events = append(job.events, step.Event{Type: step.EventClaimRenewed, RunResult: step.RunResult{Claim: claim}})
 	}
 }
 

@@ -62,7 +62,7 @@ func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
 			at = min(at, max(job.Due, now.Store))
 		}
 		pod.plan.SetFlexibleTimer(&job.entry, at)
-	case renewal != 0:
+	case renewal != clock.Never:
 		if held {
 			renewal = min(renewal, max(job.claimableAt(pod.plan.Lead()), now.Store))
 		}
@@ -108,7 +108,7 @@ func (pod *Pod) release(job *heldJob, budget int, now clock.Reading) {
 	inQueue := job.Rec.Queue != keyspace.WaitingQueue
 	due := inQueue && job.Due <= now.Store && pod.holder.willClaim(job, now.Store)
 	lacksWorker := due && budget <= 0 && !job.IsChore() && job.Spec.NeedsWorker() && pod.filter.CanRun(job.Spec)
-	next := cmp.Or(pod.session.nextRenewal(job), clock.Never)
+	next := pod.session.nextRenewal(job)
 
 	pod.plan.Remove(&job.entry)
 	switch {

@@ -88,47 +88,29 @@ type sentCompletion struct {
 	result step.RunResult
 }
 
-// Limits of the completion log. The count is approximate.
+// Limits of the completion log, which holds about 50,000 entries.
 const (
 	completionRetention = time.Minute
-	maxCompletions      = 50000
+	completionChunkSize = 512
+	maxCompletionChunks = 98
 )
 
 // A completionLog holds the completions of the last minute, oldest first. It stores them in chunks,
 // so that appending and expiring never copy entries.
-type completionLog struct {
-	chunks [][]sentCompletion
-	count  int
-}
+type completionLog struct{ chunks [][]sentCompletion }
 
-// completionChunkSize is the number of completions in a chunk.
-const completionChunkSize = 512
-
-// add appends a completion. It expires old chunks whenever it starts a new one.
+// add appends a completion. It drops the old chunks whenever it starts a new one.
 func (l *completionLog) add(key string, event *step.Event, now time.Duration) {
-	last := len(l.chunks) - 1
-	if last < 0 || len(l.chunks[last]) == completionChunkSize {
-		l.expire(now)
-		l.chunks = append(l.chunks, make([]sentCompletion, 0, completionChunkSize))
-		last = len(l.chunks) - 1
-	}
-	l.chunks[last] = append(l.chunks[last], sentCompletion{key: key, at: now, result: event.RunResult})
-	l.count++
-}
-
-// expire drops chunks whose completions are all too old. It also drops the oldest chunks while the
-// log is over its size limit.
-func (l *completionLog) expire(now time.Duration) {
-	n := 0
-	for _, chunk := range l.chunks {
-		if now-chunk[len(chunk)-1].at <= completionRetention && l.count < maxCompletions {
-			break
+	if len(l.chunks) == 0 || len(l.chunks[len(l.chunks)-1]) == completionChunkSize {
+		expired := func(chunk []sentCompletion) bool { return now-chunk[len(chunk)-1].at > completionRetention }
+		l.chunks = slices.DeleteFunc(l.chunks, expired)
+		if len(l.chunks) == maxCompletionChunks {
+			l.chunks = slices.Delete(l.chunks, 0, 1)
 		}
-		l.count -= len(chunk)
-		n++
+		l.chunks = append(l.chunks, make([]sentCompletion, 0, completionChunkSize))
 	}
-	clear(l.chunks[:n])
-	l.chunks = l.chunks[n:]
+	last := &l.chunks[len(l.chunks)-1]
+	*last = append(*last, sentCompletion{key: key, at: now, result: event.RunResult})
 }
 
 // take empties the log, and returns the completions of the last minute by record key.

@@ -39,9 +39,6 @@ func (held *heldRun) hasStarted() bool {
 	return at != 0
 }
 
-// needsRenewal reports whether the pod must keep renewing the run's claim (R8).
-func (held *heldRun) needsRenewal() bool { return !held.lost && held.State() != runner.Finished }
-
 // outlivesClaim reports whether the handler is running and may continue without its claim.
 func (held *heldRun) outlivesClaim() bool {
 	return held.State() != runner.Finished && held.hasStarted() && held.survivesDisconnect()

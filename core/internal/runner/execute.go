@@ -142,7 +142,7 @@ func (c *deadlineContext) Err() error {
 }
 
 // cancelIfExpired ends the context once its deadline has passed. A socket or a derived context with
-// the same deadline can expire before the event loop stops the run.
+// the same deadline can expire before the timer that stops the run.
 func (c *deadlineContext) cancelIfExpired() {
 	if time.Until(c.deadline) <= 0 { //nolint:forbidigo // sockets compare a deadline with the local clock
 		c.cancel(errs.ErrTimeout)
