@@ -125,10 +125,18 @@ func (l *laneState) nextGuest() *Task {
 
 // ownGuest makes a guest one of the pod's own tasks, if the pod has become its owner.
 func (d *Dispatcher) ownGuest(t *Task, o *Observation) {
-	if !t.Guest() || d.ownLane(o) == nil || !d.belongs(t.lane, o) {
+	if !t.Guest() {
 		return
 	}
-	d.unlist(t)
-	t.guest = false
-	d.list(t)
+	switch l := d.ownLane(o); {
+	case l == nil:
+	case l != t.lane: // the audience has changed since the offer, and a lane that the pod does not own offers nothing
+		d.setStage(t, Gone)
+		d.add(o)
+		d.update(l)
+	case d.belongs(l, o):
+		d.unlist(t)
+		t.guest = false
+		d.list(t)
+	}
 }

@@ -55,6 +55,7 @@ type script struct {
 //	loads hang|respond                  the same for the loads of definitions
 //	override GROUP limit=               override the limit of a group
 //	own all|none                        become the owner of all lanes, or of none
+//	audience hash=                      change which pods have the handler
 //	wait ms=                            let time pass
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -150,6 +151,9 @@ func (s *script) apply(t *testing.T, d *datadriven.TestData) {
 		} else {
 			s.own(0)
 		}
+	case "audience":
+		s.share.Audience = argument[uint64](t, d, "hash")
+		s.dispatcher.Reassign()
 	case "wait":
 		s.wait(time.Duration(argument[int](t, d, "ms")) * time.Millisecond)
 	default:
