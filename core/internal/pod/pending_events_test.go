@@ -152,3 +152,29 @@ func TestMissingDefinitionDoesNotBlockADrain(t *testing.T) {
 		c.Must(p.WaitForExit())
 	})
 }
+
+// The write of an outcome conflicts with an edit of the job, and is repeated with the new definition.
+func TestOutcomeIsStoredAsSoonAsTheNewDefinitionIsRead(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := clustertest.New(t)
+		defer c.StopAll()
+		started, finish := make(chan struct{}), make(chan struct{})
+		c.StartWith(connect(c, noWatch), core.Options{}, func(context.Context, core.Run) error {
+			close(started)
+			<-finish
+			return nil
+		})
+		job := core.Job{ID: "a", Handler: "work", Schedule: core.Manual()}
+		c.Put(job)
+		c.RunNow(job.ID)
+		<-started
+
+		job.Timeout = time.Hour
+		c.Put(job)
+		close(finish)
+		time.Sleep(100 * time.Millisecond)
+		if n := c.Job(job.ID).Counts; n.Succeeded != 1 {
+			t.Errorf("the run ended 100 ms ago, but the counts are %+v", n)
+		}
+	})
+}

@@ -28,8 +28,8 @@ func (pod *Pod) handleRecord(read *finder.Job, now clock.Reading) {
 		return // the job keeps its turn, or its place among the chores
 	}
 
-	newer := read.Rec.Version > job.Rec.Version
-	if newer || job.Spec.Rev != read.Spec.Rev {
+	changed := read.Rec.Version > job.Rec.Version || job.Spec.Rev != read.Spec.Rev
+	if changed {
 		job.Job = read
 		pod.reconcileRuns(job, now)
 	}
@@ -38,8 +38,8 @@ func (pod *Pod) handleRecord(read *finder.Job, now clock.Reading) {
 		pod.releaseSlot(job)
 		pod.requeue(job, now)
 	}
-	mayHaveNewRun := newer && len(job.runs) > 0 // a run that was just assigned must be accepted in time
-	if job.Due < job.entry.Time() || mayHaveNewRun {
+	// A run may have been assigned to the pod, or a result may have waited for the definition.
+	if job.Due < job.entry.Time() || changed && len(job.runs) > 0 {
 		pod.requeue(job, now)
 	}
 }
