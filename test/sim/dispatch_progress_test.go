@@ -24,6 +24,10 @@ const (
 	retryAvoidance = 3 * time.Second
 	suspectCrashes = 3
 	keptSlotTime   = 3 * time.Second // a second, and the longer wait after a missed slot
+
+	// widenTime is how long the offers of a large fleet may miss a pod that has just run out of work. See
+	// "Delays" in core/internal/dispatch/DESIGN.md.
+	widenTime = 2 * time.Second
 )
 
 // A taskWait describes the uninterrupted period for which one pod has been allowed to start a task.
@@ -130,6 +134,9 @@ func (m *dispatchModel) checkWait(t *modelTask, p *modelPod, now time.Time) {
 	bound := m.progressBound(wait.idleSince)
 	if idle > bound && (m.mayKeepSlots(t.lane, p, now) || m.mayKeepPermits(t.Queue) || m.mayKeepAfterMiss(t.lane, p, now)) {
 		bound += keptSlotTime
+	}
+	if wasBusy := wait.idleSince.After(wait.since); wasBusy && m.on["topics"] {
+		bound = max(bound, widenTime)
 	}
 	if idle > bound && !m.reported["progress"] {
 		m.violate("progress", t, "(%s) has waited for %v beside a free worker of %s; %s",
