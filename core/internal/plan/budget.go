@@ -10,9 +10,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
 
-// free returns how many more runs could start at once, including the reserved workers. A run that was
-// claimed early takes no worker until it is due, because frequent jobs would otherwise keep idle
-// workers from everything else.
+// free returns how many more runs could start at once, including the workers that have a reservation.
+// A run that was claimed early takes no worker until it is due, because frequent jobs would otherwise
+// keep idle workers from everything else.
 func (p *Plan) free() int {
 	if !p.MayClaim() {
 		return 0
@@ -23,7 +23,7 @@ func (p *Plan) free() int {
 // keptForSlots returns the number of free workers that only jobs with a slot or a slot request may take.
 func (p *Plan) keptForSlots() int { return min(p.workers.forSlots, p.maxForSlots()) }
 
-// keptForTasks returns the number of free workers that no job may take.
+// keptForTasks returns the number of free workers that no waiting job may take.
 func (p *Plan) keptForTasks() int {
 	if p.inBurst() {
 		return p.tasks.Reserved()

@@ -16,7 +16,7 @@ type Kind uint8
 const (
 	None        Kind = iota // nothing, until the time to wake or until a worker becomes free
 	Write                   // compute the job's next state, because its timer has fired; see Plan.Budget
-	Claim                   // the same for a job that is first in the order
+	Claim                   // claim runs of the job that is first in the order
 	ClaimTask               // claim the first loaded task
 	PreemptTask             // return that task to its lane, because a job has taken its worker
 )
@@ -100,7 +100,7 @@ func (p *Plan) first(b *Batch) (Action, clock.Micros) {
 		}
 	case notifications:
 		return p.firstNotification()
-	case slotHolders: // they may use the workers that other jobs keep, which may be waiting for the same slots
+	case slotHolders: // they may take workers that are kept for a group, because the owners may wait for the same slots
 		if len(w.withSlot.items) > 0 && p.free() > p.keptForTasks() {
 			return claim(&w.withSlot, 1), p.now.Store
 		}
