@@ -130,7 +130,7 @@ func (d *Dispatcher) ownGuest(t *Task, o *Observation) {
 	}
 	switch l := d.ownLane(o); {
 	case l == nil:
-	case l != t.lane: // the audience has changed since the offer, and a lane that the pod does not own offers nothing
+	case l != t.lane: // the audience has changed since the offer, and the old lane offers nothing
 		d.setStage(t, Gone)
 		d.add(o)
 		d.update(l)

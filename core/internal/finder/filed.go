@@ -85,7 +85,7 @@ func (f *Finder) isFiled(name string) (filed bool, checking <-chan struct{}) {
 }
 
 // checkFiled reads all overdue entries of a job queue, and reports whether none is a serial task. It
-// has the event loop file the first ones that it finds.
+// passes the first serial tasks that it finds to the event loop, which files them.
 func (r *reader) checkFiled(ctx context.Context, queue string, now clock.Micros) bool {
 	overdue := rangeOf(queue, r.Stripes, 0, now-backlogAge, smallPage)
 	for recs := range r.pages(ctx, &overdue) {

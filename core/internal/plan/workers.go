@@ -34,8 +34,8 @@ type ledger struct {
 
 	upcoming, active heap             // reservations, by their start and by their deadline
 	byReason         [ForSlot + 1]int // active reservations
-	forJobs          int              // those of jobs
-	forSlots         int              // those of jobs that wait for a group
+	forJobs          int              // active reservations of jobs
+	forSlots         int              // active reservations of jobs that wait for a group
 }
 
 // Occupy records a run from its claim until Vacate. The run needs a worker from the given time on.

@@ -35,7 +35,7 @@ type heldJob struct {
 	listings        listingRequests
 
 	entry        plan.Entry
-	waitingSince clock.Micros // since when a job with runs has lacked a worker; 0 if it has not
+	waitingSince clock.Micros // when the job first lacked a worker for a further run; 0 if it has not
 }
 
 // heldJobs holds the pod's jobs by their record keys.

@@ -1,6 +1,7 @@
 package pod_test
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -81,6 +82,26 @@ func TestPodThatKeepsItsLastWorkerIsFull(t *testing.T) {
 		c.Must(err)
 		if !slices.ContainsFunc(pods, func(p *fleet.Peer) bool { return p.Pod == "keeper" && p.Status.Full }) {
 			t.Error("the heartbeat does not tell the other pods to bypass this pod")
+		}
+	})
+}
+
+// A backfill loses the pod's only worker to a long run. It then waits like any other job, so the pod is full.
+func TestPodIsFullWhileABackfillWaitsWithoutARun(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Start(core.Options{Concurrency: 1}, func(ctx context.Context, r core.Run) error {
+			length := map[string]time.Duration{"report": 3 * time.Second, "long": time.Minute}[r.Job]
+			return new(clustertest.Gauge).During(length)(ctx, r)
+		})
+		c.Put(core.Job{ID: "long", Handler: "work", Schedule: core.Manual()})
+		c.BackfillDays(core.Job{ID: "report", Handler: "work", Overlap: core.OverlapAllow}, 100)
+		time.Sleep(5 * time.Second)
+		c.RunNow("long")
+		time.Sleep(20 * time.Second)
+		pods, err := fleet.ListPeers(t.Context(), c.Store)
+		c.Must(err)
+		if started := len(c.Ran("long")); started != 1 || !pods[0].Status.Full {
+			t.Errorf("the long job has started %d times, and the heartbeat is %+v", started, pods[0].Status)
 		}
 	})
 }

@@ -38,7 +38,8 @@ func (pod *Pod) handleRecord(read *finder.Job, now clock.Reading) {
 		pod.releaseSlot(job)
 		pod.requeue(job, now)
 	}
-	// A run may have been assigned to the pod, or a result may have waited for the definition.
+	// After a change, a job with runs may have a newly assigned run, or a result that has waited for
+	// the definition.
 	if job.Due < job.entry.Time() || changed && len(job.runs) > 0 {
 		pod.requeue(job, now)
 	}

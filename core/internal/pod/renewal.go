@@ -29,7 +29,7 @@ func (s *ownSession) renewalTime(held *heldRun) clock.Micros {
 	case held.lost || held.State() == runner.Finished:
 		return clock.Never
 	case s.id != "" && held.owner != s.id:
-		return 1 // the earliest time
+		return 0 // at once
 	}
 	t := held.renewedUntil - s.ttl/2
 	if held.unaccepted {

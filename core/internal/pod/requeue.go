@@ -48,7 +48,7 @@ func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
 	case job.slot.Reserved():
 		pod.plan.Wait(&job.entry, job.Spec, plan.WorkerForSlot, job.Due)
 	case held && job.waitingSince != 0 && job.Due <= now.Store:
-		pod.plan.Wait(&job.entry, job.Spec, plan.FurtherWorker, job.waitingSince)
+		job.wait(pod.plan)
 	default:
 		job.waitingSince = 0
 	}
@@ -77,10 +77,14 @@ func (pod *Pod) schedule(job *heldJob, now clock.Reading) {
 	}
 }
 
-// wait gives a job without events or runs its place in the order.
+// wait gives a job without a group slot its place in the order.
 func (job *heldJob) wait(p *plan.Plan) {
 	need, since := plan.Worker, job.Due
 	switch {
+	case job.waitingSince != 0 && len(job.runs) > 0:
+		need, since = plan.FurtherWorker, job.waitingSince
+	case job.waitingSince != 0:
+		since = job.waitingSince
 	case job.IsChore():
 		need = plan.Nothing
 	case job.Spec.IsNotification():
@@ -114,11 +118,11 @@ func (pod *Pod) release(job *heldJob, budget int, now clock.Reading) {
 	switch {
 	case job.slot.Reserved() && budget <= 0:
 		pod.plan.Wait(&job.entry, job.Spec, plan.WorkerForSlot, job.Due)
-	case lacksWorker && len(job.runs) == 0 && job.waitingSince == 0:
+	case lacksWorker:
+		if len(job.runs) > 0 { // by their due times, old fire times would take every worker
+			job.waitingSince = cmp.Or(job.waitingSince, now.Store)
+		}
 		job.wait(pod.plan)
-	case lacksWorker: // the place does not depend on the due time, because a backlog of old fire times would take every worker
-		job.waitingSince = cmp.Or(job.waitingSince, now.Store)
-		pod.plan.Wait(&job.entry, job.Spec, plan.FurtherWorker, job.waitingSince)
 	case inQueue && job.Due > now.Store && !job.lost && pod.holder.keepsEntry(job.Due, now.Store):
 		next = min(next, job.Due)
 	case len(job.runs) == 0:

@@ -88,7 +88,7 @@ type sentCompletion struct {
 	result step.RunResult
 }
 
-// Limits of the completion log, which holds about 50,000 entries.
+// Limits of the completion log, which holds at most about 50,000 entries.
 const (
 	completionRetention = time.Minute
 	completionChunkSize = 512
@@ -99,7 +99,8 @@ const (
 // so that appending and expiring never copy entries.
 type completionLog struct{ chunks [][]sentCompletion }
 
-// add appends a completion. It drops the old chunks whenever it starts a new one.
+// add appends a completion. Before it starts a new chunk, it drops the expired chunks, and the
+// oldest one if the log is full.
 func (l *completionLog) add(key string, event *step.Event, now time.Duration) {
 	if len(l.chunks) == 0 || len(l.chunks[len(l.chunks)-1]) == completionChunkSize {
 		expired := func(chunk []sentCompletion) bool { return now-chunk[len(chunk)-1].at > completionRetention }

@@ -138,9 +138,9 @@ func (t *Table) Requests(name string) int {
 	return 0
 }
 
-// Budget returns how many budgeted requests the pod may send to the group of a run's latest request, which
-// is nil if it has made none. A run that has asked may keep asking without a worker until it is granted a
-// slot, so that the pod notices a missed slot (R40).
+// Budget returns how many budgeted requests the pod may send to the group of a run. r is the
+// run's latest request, or nil. The run may repeat a request without a worker until it gets a slot,
+// so that the pod notices a missed slot (R40).
 func (r *Request) Budget(supply Supply) int {
 	if r != nil && len(r.group.requests) > 0 && supply.LastWorker != 0 && r.group.grantedAt <= supply.LastWorker {
 		return max(supply.Workers, 1)

@@ -147,8 +147,8 @@ func (t *Table) Distrust() {
 	}
 }
 
-// Found records that a group's record has an entry of this pod. If the table does not know of that entry, it
-// replaces it, because no other pod removes the entry of a live pod.
+// Found records that a group's record has an entry of this pod. An entry that the table does not
+// know is rewritten, because no other pod removes the entry of a live pod.
 func (t *Table) Found(name string) {
 	isRate := func(r *queueRate) bool { return r.name == name }
 	if g := t.groups[name]; (g == nil || g.syncedAt == 0) && !slices.ContainsFunc(t.rates, isRate) {
