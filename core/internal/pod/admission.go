@@ -8,7 +8,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
-	"github.com/belfry-io/belfry/core/internal/runner"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -77,7 +76,7 @@ func (a *heldAdmission) advance(runs heldRuns, now clock.Reading) (changed bool)
 	a.now = now
 	a.Advance(now, func(yield func(*jobdef.Spec, time.Duration) bool) {
 		for _, held := range runs {
-			if held.State() == runner.Running && !yield(held.Spec, held.claimed) {
+			if held.Running() && !yield(held.Spec, held.claimed) {
 				return
 			}
 		}

@@ -2,9 +2,9 @@ package pod
 
 import (
 	"context"
-	"sync"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -53,7 +53,8 @@ type commitState struct {
 	fullReportedAt time.Duration // when a full store was last reported
 	completed      completionLog // recently stored completions
 
-	spareBatches, spareChanges sync.Pool
+	spareBatches freeList[batch]
+	spareChanges freeList[change]
 }
 
 // recycle keeps a batch's buffers for reuse. Every change in the batch must have a definite result, so that
@@ -62,14 +63,28 @@ func (c *commitState) recycle(b *batch) {
 	clear(b.jobs)
 	clear(b.ops)
 	*b = batch{jobs: b.jobs[:0], ops: b.ops[:0], states: b.states[:0]}
-	c.spareBatches.Put(b)
+	if cap(b.states) <= plan.MaxBatch<<10 { // a larger buffer is rarely needed again
+		c.spareBatches.put(b, maxCommits+1)
+	}
 }
 
-func takeSpare[T any](spares *sync.Pool) *T {
-	if spare, ok := spares.Get().(*T); ok {
-		return spare
+// A freeList keeps values for reuse. A sync.Pool would miss them whenever the event loop has moved to
+// another thread.
+type freeList[T any] []*T
+
+func (l *freeList[T]) take() *T {
+	if len(*l) == 0 {
+		return new(T)
 	}
-	return new(T)
+	v := (*l)[len(*l)-1]
+	*l = (*l)[:len(*l)-1]
+	return v
+}
+
+func (l *freeList[T]) put(v *T, limit int) {
+	if len(*l) < limit {
+		*l = append(*l, v)
+	}
 }
 
 // mayCommit reports whether the pod may send another batch.

@@ -14,7 +14,7 @@ import (
 // commitReady builds and sends batches until nothing is ready or enough batches are in flight.
 func (pod *Pod) commitReady(now clock.Reading) {
 	for pod.mayCommit() {
-		b := takeSpare[batch](&pod.commits.spareBatches)
+		b := pod.commits.spareBatches.take()
 		b.created = now.Mono
 		pod.fillBatch(b, now)
 		if len(b.ops) == 0 {

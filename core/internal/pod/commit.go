@@ -113,7 +113,7 @@ func (pod *Pod) addChange(b *batch, job *heldJob, state *step.State, effects *st
 		job.waitingSince = 0
 	}
 
-	pending := takeSpare[change](&pod.commits.spareChanges)
+	pending := pod.commits.spareChanges.take()
 	pending.state = *state
 	pending.effects = *effects
 	pending.events = len(job.events) - len(effects.Remaining)

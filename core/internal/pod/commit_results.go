@@ -179,7 +179,7 @@ func (pod *Pod) handleCommitted(job *heldJob, version uint64, now clock.Reading)
 	}
 
 	*pending = change{}
-	pod.commits.spareChanges.Put(pending)
+	pod.commits.spareChanges.put(pending, maxCommits*plan.MaxBatch)
 }
 
 // consumeEvents removes the events that a committed change contained from the job's pending events.

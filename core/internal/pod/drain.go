@@ -57,7 +57,7 @@ func (pod *Pod) stopAll(cause error) (cancelled int) {
 	pod.loop.Call(func(now clock.Reading) {
 		pod.session.drain = drainDeadline{at: now.Store, mono: now.Mono}
 		for _, held := range pod.runs {
-			if held.hasStarted() && held.State() != runner.Finished {
+			if held.hasStarted() && !held.Finished() {
 				cancelled++
 			}
 			pod.runner.Stop(&held.Call, cause, now)

@@ -7,7 +7,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/runner"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -26,7 +25,7 @@ func (s *ownSession) nextRenewal(job *heldJob) clock.Micros {
 // renewed within step.AcceptWithin, to confirm that this pod accepted it.
 func (s *ownSession) renewalTime(held *heldRun) clock.Micros {
 	switch {
-	case held.lost || held.State() == runner.Finished:
+	case held.lost || held.Finished():
 		return clock.Never
 	case s.id != "" && held.owner != s.id:
 		return 0 // at once

@@ -41,7 +41,7 @@ func (held *heldRun) hasStarted() bool {
 
 // outlivesClaim reports whether the handler is running and may continue without its claim.
 func (held *heldRun) outlivesClaim() bool {
-	return held.State() != runner.Finished && held.hasStarted() && held.survivesDisconnect()
+	return !held.Finished() && held.hasStarted() && held.survivesDisconnect()
 }
 
 // heldRuns holds the pod's runs by their claim ids.

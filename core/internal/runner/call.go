@@ -69,30 +69,18 @@ type Call struct {
 	result Result // preallocated, so that a burst of results does not allocate
 }
 
-// A State is the progress of a call.
-type State uint8
-
-// The states of a call.
-const (
-	Scheduled State = iota
-	Running
-	Cancelled // the handler has yet to return
-	Finished  // the handler has returned, was abandoned or will never be called
-)
-
-// State returns the call's progress. Any goroutine may call it.
-func (c *Call) State() State {
+// Running reports whether the handler has been called, and has neither returned nor been stopped.
+func (c *Call) Running() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch {
-	case c.done || c.abandoned:
-		return Finished
-	case c.cancelledAt != 0:
-		return Cancelled
-	case c.started != 0:
-		return Running
-	}
-	return Scheduled
+	return c.started != 0 && c.cancelledAt == 0 && !c.done
+}
+
+// Finished reports whether the handler has returned, was abandoned or will never be called.
+func (c *Call) Finished() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.done || c.abandoned
 }
 
 // Start returns when the handler was called. If that is 0, decided reports whether it never will be.
