@@ -151,7 +151,7 @@ func hasPassed(t time.Time) bool { return !t.IsZero() && !t.After(time.Now()) }
 // overrideLag returns how long the pods may take to obey a change.
 func (m *dispatchModel) overrideLag() time.Duration {
 	lag := m.inFlight() + m.replicaLag
-	if m.on["silent-loss"] || m.on["reported-loss"] && m.on["stale"] { // only the poll may show the change
+	if m.mayNeedPoll() {
 		lag += silentLossBound
 	}
 	return lag

@@ -20,14 +20,11 @@ const (
 
 	shrunkLanes = 16 // the lanes that a pod tracks with the feature small-lanes
 
-	// These exceptions are described in docs/guides/policies.md.
+	// These exceptions are listed under "Delays" in core/internal/dispatch/DESIGN.md.
 	retryAvoidance = 3 * time.Second
 	suspectCrashes = 3
 	keptSlotTime   = 3 * time.Second // a second, and the longer wait after a missed slot
-
-	// widenTime is how long the offers of a large fleet may miss a pod that has just run out of work. See
-	// "Delays" in core/internal/dispatch/DESIGN.md.
-	widenTime = 2 * time.Second
+	widenTime      = 2 * time.Second // until a large fleet's offers reach a pod that has run out of work
 )
 
 // A taskWait describes the uninterrupted period for which one pod has been allowed to start a task.
@@ -47,12 +44,18 @@ func (m *dispatchModel) turnover() time.Duration { return 8 * m.roundTrip() }
 func (m *dispatchModel) startBound(since time.Time) time.Duration {
 	bound := 30*m.roundTrip() + 200*time.Millisecond + m.replicaLag
 	switch {
-	case m.on["silent-loss"]:
+	case m.on["silent-loss"], m.on["holds"] && m.mayNeedPoll():
 		bound += silentLossBound
 	case m.on["reported-loss"], since.Before(m.disturbedUntil), since.Before(m.ejectedUntil):
 		bound += disturbedBound
 	}
 	return bound
+}
+
+// mayNeedPoll reports whether only the poll may show a pod the change of a hold or an override. The read
+// after a reported loss can be stale.
+func (m *dispatchModel) mayNeedPoll() bool {
+	return m.on["silent-loss"] || m.on["reported-loss"] && m.on["stale"]
 }
 
 // progressBound returns how long a task may wait beside a free worker, if the wait began at since.

@@ -97,9 +97,10 @@
 //   - Progress: a task that may run waits beside a free worker for at most 30 round trips and 200 ms,
 //     plus the lag of stale reads. A worker or slot counts as free 8 round trips after its handler
 //     has returned. The bound grows by 5 s after a fault, beside an ejected pod or with reported
-//     losses of notifications, and by 15 s with silent losses. Nothing needs to start for two TTLs
-//     after a crash. Retries, failing pods, suspects and kept slots have the exceptions in
-//     docs/guides/policies.md. A worker that a burst of jobs needs is not free.
+//     losses of notifications, and by 15 s with silent losses, or if a stale read after a reported
+//     loss can hide the end of a hold. Nothing needs to start for two TTLs after a crash. Retries,
+//     failing pods, suspects, kept slots and the offers of a large fleet have the exceptions in
+//     core/internal/dispatch/DESIGN.md. A worker that a burst of jobs needs is not free.
 //   - Progress of jobs: a due run of a job waits beside a free worker for at most 30 round trips and
 //     500 ms, plus the lag of stale reads. The bound grows by 1 s if another pod was full during the
 //     wait, and then by 3 s more for a job in a concurrency group. Faults and lost notifications
