@@ -43,9 +43,12 @@ func TestWhyAndDoctorExplainTheWaitOfASuspect(t *testing.T) {
 		x.enqueue(1, core.Task{ID: "new"})
 		x.wait(10 * time.Second)
 
-		x.wantOutput("doctor", "wait to start in small batches, in the queue q", "has its last attempt")
-		x.wantOutput("why "+x.waitingTask("work~1", "work~2"), "for its turn among the suspects")
+		x.wantOutput("doctor", "has its last attempt")
 		x.wantOutput("why work~new", "pod a starts no other task")
+
+		x.wait(time.Minute) // the pod may not have looked at the other suspect before the isolation ends
+		x.wantOutput("doctor", "wait to start in small batches, in the queue q")
+		x.wantOutput("why "+x.waitingTask("work~1", "work~2"), "for its turn among the suspects")
 	})
 }
 
