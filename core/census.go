@@ -145,13 +145,8 @@ func (c *JobCount) counterOf(spec *jobdef.Spec, state *step.State) *int {
 	return &c.Waiting
 }
 
-// isFailing reports whether the job has failed since its last success.
+// isFailing reports whether the job's regular work has failed since its last success.
 func isFailing(spec *jobdef.Spec, state *step.State) bool {
-	for i := len(state.Recent) - 1; i >= 0 && state.Recent[i].Kind != step.Succeeded; i-- {
-		if state.Recent[i].Kind.IsFailure() {
-			return true
-		}
-	}
 	return state.CurrentFailure(spec) != nil || state.FailureStreak(spec).Count > 0
 }
 
@@ -161,7 +156,7 @@ func isUnusual(spec *jobdef.Spec, state *step.State) bool {
 	if state.Mode == step.ModeDeleted {
 		return len(state.Runs) > 0
 	}
-	if spec.Problem != nil || spec.RemovedAt != 0 {
+	if spec.Problem != nil || spec.RemovedAt != 0 || state.IrregularFailure != nil {
 		return true
 	}
 	hasBacklog := len(state.Backfills)+len(state.Rollouts)+len(state.Join.LatestRound(spec)) > 0 || state.HasOutbox()

@@ -39,6 +39,7 @@ func publicOutcome(o step.Outcome) Outcome {
 		Attempt:  o.Attempt,
 		Token:    o.Token,
 		Cause:    Cause(o.Cause),
+		Work:     Work(o.Work),
 		Pod:      o.Pod,
 		Session:  o.Session,
 		Started:  o.Started,

@@ -72,7 +72,7 @@ func (v *ParamValues) UnmarshalJSON(b []byte) error { return v.inner.UnmarshalJS
 // which are also recorded in its outcome and in the audit log.
 //
 // A run with other values than the defaults does not stand in for the job's regular work. It therefore
-// neither advances [Run.LastSuccess] nor discards the successes that a join has collected.
+// neither advances [Run.LastSuccess] nor discards the successes that a join has collected. See also [Work].
 //
 // RunWithParams returns a [*FieldError] for an unknown name, or one for each missing or invalid value.
 func (s *Scheduler) RunWithParams(ctx context.Context, id string, values map[string]string) (Trigger, error) {

@@ -30,6 +30,9 @@ type Outcome struct {
 	Output  string      `json:"output,omitempty"` // last 16 KiB of the handler's output
 	Wrote   int64       `json:"wrote,omitempty"`  // total bytes of output; older pods leave it 0 even if Output is set
 
+	// Work is set only in a [JobStatus]. Elsewhere it is the zero value, whatever the run did.
+	Work Work `json:"work,omitzero"`
+
 	Params   ParamValues `json:"params,omitzero"`   // the values of a manual run; zero for other runs, which use the defaults
 	Attempts Attempts    `json:"attempts,omitzero"` // up to ten attempts that preceded the final attempt, oldest first
 }

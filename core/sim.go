@@ -51,6 +51,7 @@ type SimRun struct {
 	Token          uint64
 	At, Due        time.Time
 	Cancel         string
+	Backfill       bool // a backfill has caused the run, directly or through upstream jobs
 	Retired        bool // the job was re-created or rescheduled during this attempt
 }
 
@@ -89,6 +90,8 @@ func SimDecode(b []byte) (SimState, error) {
 			Due:     r.Due.Time(),
 			Cancel:  r.Cancel,
 			Retired: r.Retired != nil,
+
+			Backfill: r.FromBackfill(),
 		})
 	}
 	if state.HasOutbox() {

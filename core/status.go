@@ -63,12 +63,17 @@ type JobStatus struct {
 	// (see [Job.Keep]).
 	PodFailure *PodFailure `json:"pod_failure,omitempty"`
 
-	// FailureStreak counts the failures since the job's last success, however few outcomes the job
-	// keeps. It is nil if there are none.
+	// FailureStreak counts the failures of the job's [RegularWork], however few outcomes the job keeps.
+	// A success for the same or a later time ends the streak. It is nil if there are no such failures.
 	FailureStreak *FailureStreak `json:"failure_streak,omitempty"`
 
-	// LastSuccess is the time of the job's last success, or zero if the job has never succeeded. It
-	// is available even if that success is too old to appear in the Recent field. For a job with
+	// IrregularFailure is the latest failed run with custom parameter values or for a past time,
+	// without its output. It is nil after a week, or once a manual run or a backfill has succeeded for
+	// the same or a later time. A run with custom values does not make up for a failed backfill.
+	IrregularFailure *Outcome `json:"irregular_failure,omitempty"`
+
+	// LastSuccess is the time at which the job's [RegularWork] last succeeded, or zero if it never has.
+	// It is available even if that success is too old to appear in the Recent field. For a job with
 	// [Job.EveryPod], a success counts only if the job succeeded on all of its pods.
 	//
 	// LastSuccess is not recorded for a job that both keeps no history and fires more often than
@@ -133,6 +138,8 @@ type statusJSON struct {
 	FailureStreak   *FailureStreak `json:"failure_streak,omitempty"`
 	Join            *JoinStatus    `json:"join,omitempty"`
 	Checkpoint      Payload        `json:"checkpoint,omitzero"`
+
+	IrregularFailure *Outcome `json:"irregular_failure,omitempty"`
 }
 
 // MarshalJSON encodes the job's fields and the status fields in a single JSON object.
@@ -143,6 +150,7 @@ func (s JobStatus) MarshalJSON() ([]byte, error) {
 	}{s.internal().ToJSON(), statusJSON{
 		s.Problem, s.Version, s.Next, s.Paused, s.Finished, s.Pending, s.Fills, s.Recent, s.Counts, s.Behind, s.Source, s.Acts,
 		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration, s.FailureStreak, s.Join, s.Checkpoint,
+		s.IrregularFailure,
 	}})
 }
 
@@ -174,6 +182,8 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 		FailureStreak:   v.FailureStreak,
 		Join:            v.Join,
 		Checkpoint:      v.Checkpoint,
+
+		IrregularFailure: v.IrregularFailure,
 	}
 	return s.Job.UnmarshalJSON(b)
 }
@@ -203,8 +213,8 @@ type PodFailure struct {
 	Times  int       `json:"times"`  // consecutive triggers that failed on some pod
 }
 
-// A FailureStreak describes the runs that have failed, timed out or been lost since a job's last
-// success. For a job with [Job.EveryPod], it counts the triggers that failed on some pod.
+// A FailureStreak describes the runs of a job's [RegularWork] that have failed, timed out or been lost
+// since its last success. For a job with [Job.EveryPod], it counts the triggers that failed on some pod.
 type FailureStreak struct {
 	Times int       `json:"times"`
 	Since time.Time `json:"since,omitzero"` // the fire time of the first failure
@@ -241,6 +251,9 @@ type RunStatus struct {
 	State  RunState  `json:"state"`
 	At     time.Time `json:"at,omitzero"`     // earliest start time of a waiting run
 	Cancel string    `json:"cancel,omitzero"` // reason for a requested cancellation
+
+	// Work is what the run would count as if it ended now.
+	Work Work `json:"work,omitzero"`
 
 	// Suspect is true if three pods have died while they ran the run. It then starts apart from other suspects.
 	Suspect bool `json:"suspect,omitzero"`

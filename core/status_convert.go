@@ -40,18 +40,18 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	}
 
 	for i := range state.Runs {
-		status.Pending = append(status.Pending, runStatus(spec, &state.Runs[i], now))
+		status.Pending = append(status.Pending, runStatus(spec, state, &state.Runs[i], now))
 	}
 	if state.QueuedInGroup(spec, now) {
 		run := step.Run{Fire: state.Cursor, Attempt: 1, Cause: step.CauseSchedule, Due: state.Cursor}
-		status.Pending = append(status.Pending, runStatus(spec, &run, now))
+		status.Pending = append(status.Pending, runStatus(spec, state, &run, now))
 		status.Counts.Fires++
 		status.Counts.Pending++
 	}
 	for _, o := range state.Rollouts {
 		for _, k := range o.Offsets() {
 			r := o.Run(k)
-			rs := runStatus(spec, &r, now)
+			rs := runStatus(spec, state, &r, now)
 			rs.Session = o.Pods[k]
 			status.Pending = append(status.Pending, rs)
 			status.Counts.Fires++
@@ -65,6 +65,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	}
 	status.FailureStreak = failureStreakOf(spec, state)
 	status.PodFailure = podFailureOf(spec, state, status.FailureStreak)
+	status.IrregularFailure = irregularFailureOf(spec, state, now)
 	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
 	status.LastSuccess = state.LastSuccess().Time()
 	status.SuccessTimer = state.SuccessTimer(spec).Time()
@@ -94,7 +95,7 @@ func backfillsOf(spec *jobdef.Spec, state *step.State) []Fill {
 	return backfills
 }
 
-func runStatus(spec *jobdef.Spec, r *step.Run, now clock.Micros) RunStatus {
+func runStatus(spec *jobdef.Spec, state *step.State, r *step.Run, now clock.Micros) RunStatus {
 	rs := RunStatus{Cancel: r.Cancel, Suspect: r.Suspect(), Attempts: convertAll(step.AttemptsOf(r, step.NoPod), publicAttempt), Run: Run{
 		Trigger: Trigger{Job: spec.ID, Fire: r.Fire.Time()},
 		Nominal: r.Nominal.Time(),
@@ -108,6 +109,7 @@ func runStatus(spec *jobdef.Spec, r *step.Run, now clock.Micros) RunStatus {
 		After:   Trigger(r.Origin.Trigger()),
 		Params:  ParamValues{r.Params},
 	}}
+	rs.Work = Work(state.WorkOf(spec, r))
 	due := r.DueAt(spec)
 	switch {
 	case r.Fresh():
@@ -164,12 +166,29 @@ func podFailureOf(spec *jobdef.Spec, state *step.State, streak *FailureStreak) *
 	if f == nil {
 		return nil
 	}
-	latest := step.SummaryOutcome(spec, &step.RecentOutcome{Fire: f.Fire, Kind: f.Kind, Attempt: f.Attempt, Session: f.Session, End: f.End})
-	latest.Error = f.Error
-	failure := &PodFailure{Latest: publicOutcome(latest), Since: f.Since.Time(), Times: f.Triggers}
+	failure := &PodFailure{Latest: latestRunOf(spec, f), Since: f.Since.Time(), Times: f.Triggers}
 	if streak != nil && streak.Times > failure.Times { // an edit has shortened the history during the streak
 		failure.Times = streak.Times
 		failure.Since = cmp.Or(streak.Since, failure.Since)
 	}
 	return failure
+}
+
+func irregularFailureOf(spec *jobdef.Spec, state *step.State, now clock.Micros) *Outcome {
+	f := state.CurrentIrregularFailure(now)
+	if f == nil {
+		return nil
+	}
+	o := latestRunOf(spec, &f.PodFailure)
+	o.Work, o.Nominal, o.Cause = Work(f.Work), f.For.Time(), CauseManual
+	if o.Work == PastWork {
+		o.Cause = CauseBackfill
+	}
+	return &o
+}
+
+func latestRunOf(spec *jobdef.Spec, f *step.PodFailure) Outcome {
+	latest := step.SummaryOutcome(spec, &step.RecentOutcome{Fire: f.Fire, Kind: f.Kind, Attempt: f.Attempt, Session: f.Session, End: f.End})
+	latest.Error = f.Error
+	return publicOutcome(latest)
 }

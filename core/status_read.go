@@ -69,6 +69,9 @@ func (s *JobStatus) setPodNames(names map[string]string) {
 	if s.PodFailure != nil {
 		s.PodFailure.Latest.setPodNames(names)
 	}
+	if s.IrregularFailure != nil {
+		s.IrregularFailure.setPodNames(names)
+	}
 	for i := range s.Recent {
 		s.Recent[i].setPodNames(names)
 	}
@@ -106,6 +109,7 @@ func (s *Scheduler) addDetails(ctx context.Context, status *JobStatus, state *st
 				// The end of a skipped range may have been undone.
 				o.Count = r.Count
 				o.Through = r.Through
+				o.Work = step.Work(r.Work)
 				*r = publicOutcome(o)
 			}
 		}

@@ -121,6 +121,7 @@ func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
 		if err := s.addDetails(ctx, &once, &state, spec); err != nil {
 			return err
 		}
+		once.markCustom()
 		status.Pending = append(status.Pending, once.Pending...)
 		status.Recent = append(status.Recent, once.Recent...)
 		for _, a := range once.Acts {
@@ -139,6 +140,16 @@ func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
 	slices.SortStableFunc(status.Acts, func(a, b Act) int { return b.Time.Compare(a.Time) })
 	status.Acts = status.Acts[:min(len(status.Acts), step.MaxAuditEntries)]
 	return nil
+}
+
+// markCustom marks the runs of a task that RunWith has created, which are not the original job's regular work.
+func (s *JobStatus) markCustom() {
+	for i := range s.Pending {
+		s.Pending[i].Work = CustomWork
+	}
+	for i := range s.Recent {
+		s.Recent[i].Work = CustomWork
+	}
 }
 
 // runsWith returns the keys of the newest jobs that RunWith may have created for a job. It includes

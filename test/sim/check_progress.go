@@ -37,7 +37,7 @@ func (s *transition) checkProgress() {
 	j.everyPod = j.everyPod || j.job.EveryPod != ""
 	for i := range s.old.Runs {
 		r := &s.old.Runs[i]
-		if o := s.outcome(r.Fire); o != nil && o.Kind == core.Succeeded && !reset && !r.Retired && r.Cause != core.CauseBackfill && r.Fire.After(j.success) {
+		if o := s.outcome(r.Fire); o != nil && o.Kind == core.Succeeded && !reset && !r.Retired && !r.Backfill && r.Fire.After(j.success) {
 			j.success = r.Fire
 		}
 	}

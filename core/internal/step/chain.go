@@ -85,7 +85,7 @@ func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
 		l = ended.Run.Retired.links
 	}
 	item := outboxEntry{Fire: ended.Run.Fire, Nominal: ended.Run.Nominal, Kind: ended.Kind, Corrects: corrects, Depth: 1}
-	item.Backfill = ended.Run.fromBackfill()
+	item.Backfill = ended.Run.FromBackfill()
 	item.AllPods = s.spec.EveryPod != "" && s.completesTrigger(ended, corrects)
 	if a := ended.Run.Origin; a != nil {
 		item.Depth = a.depth + 1

@@ -40,6 +40,7 @@ func appendJSONState(b []byte, state *State) []byte {
 	b = fastjson.AppendNumber(b, `,"cl":`, state.Claimed)
 	b = fastjson.AppendNumber(b, `,"s":`, state.Seq)
 	b = fastjson.AppendInt(b, `,"ls":`, int64(state.SuccessFire))
+	b = fastjson.AppendInt(b, `,"wt":`, int64(state.WorkTime))
 	b = fastjson.AppendInt(b, `,"iv":`, int64(state.IntervalStart))
 	b = fastjson.AppendText(b, `,"h":`, state.Holder)
 	b = fastjson.AppendText(b, `,"w":`, state.Lane)
@@ -53,6 +54,9 @@ func appendJSONState(b []byte, state *State) []byte {
 	b = appendRecents(b, `,"o":`, state.Recent)
 	b = appendCounts(append(b, `,"n":`...), &state.Counts)
 	b = appendStreak(b, `,"fs":`, &state.streak)
+	if state.IrregularFailure != nil {
+		b = append(append(b, `,"xf":`...), format.MarshalPlain(state.IrregularFailure)...)
+	}
 	if state.Checkpoint != nil {
 		b = append(append(b, `,"cp":`...), format.MarshalPlain(state.Checkpoint)...)
 	}
@@ -139,7 +143,7 @@ func appendAuditEntry(b []byte, entry *auditEntry) []byte {
 
 // appendRecents appends the recent outcomes, oldest first. Each outcome is an array:
 //
-//	[fire, kind, late, took, session, text, attempt, count, through]
+//	[fire, kind, late, took, session, text, attempt, count, through, work]
 //
 // Trailing default values are omitted, so an ordinary success is as short as [5000,1,3,12].
 //
@@ -155,6 +159,7 @@ func appendAuditEntry(b []byte, entry *auditEntry) []byte {
 //   - count defaults to 1.
 //   - through is the exact end of a skipped range, in milliseconds after fire. The default, null,
 //     means that the outcome is not a range.
+//   - work is a [Work]. The default is 0.
 //
 // Both late and took are truncated to whole milliseconds. A decoded start time is therefore
 // accurate to within 1 ms, and a decoded end time to within 2 ms.
@@ -194,11 +199,14 @@ const (
 	recentAttempt
 	recentCount
 	recentThrough
+	recentWork
 )
 
 // lastField returns the position of the last field that differs from its default.
 func (o *RecentOutcome) lastField() int {
 	switch {
+	case o.Work != RegularWork:
+		return recentWork
 	case o.Through != 0:
 		return recentThrough
 	case o.Count != 1:
@@ -234,6 +242,8 @@ func (o *RecentOutcome) appendField(b []byte, position int) []byte {
 		return strconv.AppendInt(b, int64(o.Attempt), 10)
 	case recentCount:
 		return strconv.AppendInt(b, int64(o.Count), 10)
+	case recentWork:
+		return strconv.AppendUint(b, uint64(o.Work), 10)
 	case recentThrough:
 		if o.Through != 0 {
 			return fastjson.AppendThousandths(b, int64(o.Through-o.Fire))

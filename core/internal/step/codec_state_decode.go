@@ -116,6 +116,10 @@ func (d *decoder) stateField(state *State, name []byte) {
 		state.Seq = d.Uint(math.MaxUint64)
 	case "ls":
 		state.SuccessFire = d.instant()
+	case "wt":
+		state.WorkTime = d.instant()
+	case "xf":
+		state.IrregularFailure = decodeJSON[IrregularFailure](d)
 	case "iv":
 		state.IntervalStart = d.instant()
 	case "jn":
@@ -306,6 +310,8 @@ func (d *decoder) recent() RecentOutcome {
 			if !d.Null() {
 				through = o.Fire + d.millis()
 			}
+		case recentWork:
+			o.Work = Work(d.Uint(math.MaxUint8)) //nolint:gosec // Uint checks the range
 		default:
 			d.Raw()
 		}

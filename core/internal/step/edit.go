@@ -148,6 +148,8 @@ func (s *stepper) resetCounters() {
 	s.state.BusySince = 0
 	s.state.OverlapUntil = 0
 	s.state.Failure = nil
+	s.state.IrregularFailure = nil
+	s.state.WorkTime = 0
 	s.state.streak = streakMark{}
 	s.state.Skips = nil
 	s.state.OldSuccess = 0

@@ -181,6 +181,7 @@ type EndedRun struct {
 	Through clock.Micros
 	Count   int
 	Kind    OutcomeKind
+	Work    Work
 	Session string
 	Start   clock.Micros
 	End     clock.Micros

@@ -36,47 +36,56 @@ type PodFailure struct {
 // shortHistory is the history size below which ordinary jobs also keep a PodFailure.
 const shortHistory = 5
 
-// trackFailure updates state.Failure after an outcome. The failure is cleared when a later trigger
-// has ended on all of its pods without failing.
-func (s *stepper) trackFailure(ended *EndedRun) {
+// trackFailure updates state.Failure after an outcome, which leaves the job with the given streak. The
+// failure of an every_pod job is cleared when a later trigger has ended on all of its pods without failing.
+func (s *stepper) trackFailure(ended *EndedRun, streak Streak) {
 	old := s.state.Failure
-	trigger := triggerOf(ended.Run.Fire)
-	historySuffices := ended.Kind == Succeeded || s.spec.HistorySize() >= shortHistory
+	ordinary := s.spec.EveryPod == ""
 	switch {
-	case s.spec.EveryPod == "" && historySuffices:
+	case ordinary && (streak.Count == 0 || s.spec.HistorySize() >= shortHistory):
 		s.state.Failure = nil
+	case ordinary && ended.Kind == Succeeded && old != nil: // the streak continues, so the failure must not look stale
+		kept := *old
+		kept.Succeeded = s.state.Counts.Succeeded + 1
+		s.state.Failure = &kept
 	case ended.Run.Retired != nil: // the run belongs to a replaced definition
+	case ended.Work != RegularWork:
 	case ended.Kind.IsFailure():
-		failure := &PodFailure{
-			Fire:      ended.Run.Fire,
-			Kind:      ended.Kind,
-			Attempt:   ended.Run.Attempt,
-			Session:   ended.Session,
-			End:       ended.End,
-			Error:     format.FirstBytes(ended.Error, maxBriefText),
-			Since:     trigger,
-			Triggers:  1,
-			Runs:      1,
-			Succeeded: s.state.Counts.Succeeded,
-		}
-		if old != nil {
-			failure.Since = old.Since
-			failure.Triggers = old.Triggers
-			failure.Runs = old.Runs + 1
-			if trigger > triggerOf(old.Fire) {
-				failure.Triggers++
-			}
-		}
-		failure.FailedTriggers = s.failedTriggersWith(trigger)
-		s.state.Failure = failure
+		s.state.Failure = s.failureAfter(old, ended)
 	case ended.Kind == Succeeded && old != nil && s.clearsFailure(&ended.Run, old):
 		s.state.Failure = nil
 	}
 }
 
+// failureAfter returns old with one more failed run. old may be nil.
+func (s *stepper) failureAfter(old *PodFailure, ended *EndedRun) *PodFailure {
+	trigger := triggerOf(ended.Run.Fire)
+	failure := &PodFailure{
+		Fire:           ended.Run.Fire,
+		Kind:           ended.Kind,
+		Attempt:        ended.Run.Attempt,
+		Session:        ended.Session,
+		End:            ended.End,
+		Error:          format.FirstBytes(ended.Error, maxBriefText),
+		Since:          trigger,
+		Triggers:       1,
+		Runs:           1,
+		Succeeded:      s.state.Counts.Succeeded,
+		FailedTriggers: s.failedTriggersWith(old, trigger),
+	}
+	if old != nil {
+		failure.Since = old.Since
+		failure.Triggers = old.Triggers
+		failure.Runs = old.Runs + 1
+		if trigger > triggerOf(old.Fire) {
+			failure.Triggers++
+		}
+	}
+	return failure
+}
+
 // failedTriggersWith returns the value of PodFailure.FailedTriggers after a failed run of trigger.
-func (s *stepper) failedTriggersWith(trigger clock.Micros) []clock.Micros {
-	old := s.state.Failure
+func (s *stepper) failedTriggersWith(old *PodFailure, trigger clock.Micros) []clock.Micros {
 	switch {
 	case s.spec.EveryPod == "":
 		return nil
@@ -92,11 +101,14 @@ func (s *stepper) failedTriggersWith(trigger clock.Micros) []clock.Micros {
 // completesTrigger reports whether an outcome ends an every_pod trigger that has failed on no pod,
 // even if overlapping triggers have failed. corrects is the same as for addToOutbox.
 func (s *stepper) completesTrigger(ended *EndedRun, corrects OutcomeKind) bool {
+	trigger := triggerOf(ended.Run.Fire)
+	if irregular := s.state.IrregularFailure; irregular != nil && slices.Contains(irregular.FailedTriggers, trigger) {
+		return false
+	}
 	failure := s.state.Failure
 	if failure == nil || failure.FailedTriggers == nil || corrects != 0 {
 		return s.succeededOnAllPods(ended.Run.Fire)
 	}
-	trigger := triggerOf(ended.Run.Fire)
 	return !s.state.triggerIsLive(trigger) && !slices.Contains(failure.FailedTriggers, trigger)
 }
 
@@ -115,18 +127,18 @@ func (s *stepper) clearsFailure(run *Run, failure *PodFailure) bool {
 	return !unfinished
 }
 
-// withdrawFailure removes a run from state.Failure if the run was recorded as lost but actually
-// succeeded.
-func (s *stepper) withdrawFailure(ended *EndedRun) {
-	if old := s.state.Failure; old != nil && ended.Kind == Succeeded && ended.Run.Fire >= old.Since {
-		f := *old
-		f.Runs--
-		if f.Runs == 0 {
-			s.state.Failure = nil
-			return
-		}
-		s.state.Failure = &f
+// without returns the failure that is left once a run that was recorded as lost has turned out to have
+// ended otherwise. f may be nil.
+func (f *PodFailure) without(ended *EndedRun) *PodFailure {
+	if f == nil || ended.Kind != Succeeded || ended.Run.Fire < f.Since {
+		return f
 	}
+	if f.Runs == 1 {
+		return nil
+	}
+	rest := *f
+	rest.Runs--
+	return &rest
 }
 
 // CurrentFailure returns the failure that the recent outcomes do not show, or nil if there is none.

@@ -8,8 +8,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
-// A Streak describes the runs that have failed since a job's last success. Skips and cancellations
-// neither extend nor end it.
+// A Streak describes the failures of a job's regular work that no success has made up for. Skips and
+// cancellations neither extend nor end it.
 type Streak struct {
 	Count   uint64
 	Since   clock.Micros // fire time of the first failure; 0 if unknown
@@ -39,6 +39,12 @@ func (state *State) FailureStreak(spec *jobdef.Spec) Streak {
 	if spec.EveryPod != "" {
 		return state.Failure.streak()
 	}
+	mark := state.streak
+	if mark.failures == failures && mark.successes == state.Counts.Succeeded {
+		return mark.Streak
+	}
+
+	// An older pod has recorded the latest outcomes.
 	known, complete := state.streakInHistory()
 	if complete {
 		return known
@@ -47,8 +53,6 @@ func (state *State) FailureStreak(spec *jobdef.Spec) Streak {
 	if short != nil && short.Succeeded == state.Counts.Succeeded && short.streak().Count > known.Count {
 		known = short.streak()
 	}
-
-	mark := state.streak
 	switch {
 	case mark.successes == state.Counts.Succeeded && mark.failures <= failures:
 		streak := mark.Streak
@@ -70,6 +74,9 @@ func (state *State) FailureStreak(spec *jobdef.Spec) Streak {
 func (state *State) streakInHistory() (streak Streak, complete bool) {
 	for i := range slices.Backward(state.Recent) {
 		o := &state.Recent[i]
+		if o.Work != RegularWork {
+			continue
+		}
 		if o.Kind == Succeeded {
 			return streak, true
 		}
@@ -90,16 +97,32 @@ func (f *PodFailure) streak() Streak {
 }
 
 // streakAfter returns the streak that the job has once ended is recorded.
-func (s *stepper) streakAfter(ended *EndedRun) Streak {
-	if ended.Kind == Succeeded {
-		return Streak{}
-	}
-	streak := s.state.FailureStreak(s.spec)
-	if ended.Kind.IsFailure() {
+func (s *stepper) streakAfter(streak Streak, ended *EndedRun) Streak {
+	switch {
+	case ended.Work != RegularWork:
+	case ended.Kind.IsFailure():
 		streak.Count++
 		streak.Since = cmp.Or(streak.Since, ended.Run.Fire)
+	case ended.Kind != Succeeded, streak.Count == 0:
+	case s.spec.IsTask() || ended.Run.workTime() >= s.state.failedFor(streak):
+		return Streak{}
+	default:
+		return s.state.failuresAfter(ended.Run.Fire, streak)
 	}
 	return streak
+}
+
+// failuresAfter returns the part of a streak that the success of an overlapping, earlier run leaves.
+func (state *State) failuresAfter(fire clock.Micros, streak Streak) Streak {
+	var later Streak
+	for i := range slices.Backward(state.Recent) {
+		o := &state.Recent[i]
+		if o.Kind.IsFailure() && o.Work == RegularWork && o.Fire > fire && later.Count < streak.Count {
+			later.Count++
+			later.Since = o.Fire
+		}
+	}
+	return cmp.Or(later, Streak{Count: 1, Since: state.failedFor(streak)})
 }
 
 // markStreak stores the streak. The counters must already include its latest outcome.

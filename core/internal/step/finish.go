@@ -233,6 +233,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 		Run:     *event.Run,
 		Count:   1,
 		Kind:    event.Kind,
+		Work:    s.state.Recent[i].Work,
 		Session: event.Run.Owner(),
 		Start:   event.Started,
 		End:     event.At,
@@ -250,8 +251,13 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 	s.state.Recent[i] = s.recentOf(&o)
 	s.effects.Ended = append(s.effects.Ended, o)
 	s.effects.Changed = true
-	s.withdrawFailure(&o)
-	s.correctStreak(streak, o.Kind)
+	if o.Work == RegularWork {
+		s.state.Failure = s.state.Failure.without(&o)
+		s.correctStreak(streak, o.Kind)
+	} else {
+		s.withdrawIrregularFailure(&o)
+		s.markStreak(streak)
+	}
 	s.trackSuccess(&o)
 	s.restartInterval(o.End)
 	s.addToOutbox(&o, Lost)

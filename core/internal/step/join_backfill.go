@@ -12,8 +12,8 @@ import (
 // A join stores backfilled successes first, and then pairs them in the order of their nominal times.
 // The rounds therefore do not depend on the order in which the runs end (R45).
 
-// fromBackfill reports whether a backfill has caused the run, directly or through upstream jobs.
-func (r *Run) fromBackfill() bool {
+// FromBackfill reports whether a backfill has caused the run, directly or through upstream jobs.
+func (r *Run) FromBackfill() bool {
 	return r.Cause == CauseBackfill || (r.Origin != nil && r.Origin.backfill)
 }
 

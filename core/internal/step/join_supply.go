@@ -57,7 +57,7 @@ func (r timeRange) intersection(other timeRange) timeRange {
 func ownSupply(spec *jobdef.Spec, state *State) supply {
 	var own supply
 	addRun := func(run Run) {
-		own.runs = append(own.runs, pendingRun{nominal: cmp.Or(run.Nominal, run.Fire), backfill: run.fromBackfill()})
+		own.runs = append(own.runs, pendingRun{nominal: cmp.Or(run.Nominal, run.Fire), backfill: run.FromBackfill()})
 	}
 	for i := range state.Runs {
 		addRun(state.Runs[i])

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
-// LastSuccess returns when the job last succeeded, or 0 if that is unknown.
+// LastSuccess returns when the job's regular work last succeeded, or 0 if that is unknown.
 func (state *State) LastSuccess() clock.Micros {
 	if state.Counts.Succeeded == 0 {
 		return 0 // an older pod may have re-created the job and kept its extension
@@ -22,7 +22,7 @@ func (state *State) LastSuccess() clock.Micros {
 func (state *State) newestSuccess(outcomes []RecentOutcome) clock.Micros {
 	for i := len(outcomes) - 1; i >= 0; i-- {
 		o := &outcomes[i]
-		if o.Kind == Succeeded && !state.failingAt(o.Fire) && !state.triggerIsLive(triggerOf(o.Fire)) {
+		if o.Kind == Succeeded && o.Work == RegularWork && !state.failingAt(o.Fire) && !state.triggerIsLive(triggerOf(o.Fire)) {
 			return o.End
 		}
 	}
@@ -54,11 +54,11 @@ func (state *State) dropOldest(n int) {
 	state.setHistory(state.Recent[:n], slices.Clone(state.Recent[n:]))
 }
 
-// trackSuccess updates SuccessFire for a run that has ended. A backfill does not count, because its
-// run covers an earlier time than its fire time. Nor does a customized run, because the next
-// scheduled run would then leave out the work since the previous one.
+// trackSuccess updates SuccessFire for a run that has ended. Handlers continue their work from that
+// time, so the run must have done all work up to its fire time. That excludes every backfilled or
+// customized run, even if it is the job's regular work.
 func (s *stepper) trackSuccess(ended *EndedRun) {
-	counts := ended.Kind == Succeeded && ended.Run.Cause != CauseBackfill && ended.Run.Retired == nil
+	counts := ended.Kind == Succeeded && !ended.Run.FromBackfill() && ended.Run.Retired == nil
 	if !counts || s.spec.Enqueued() || ended.Run.customized(s.spec) {
 		return
 	}

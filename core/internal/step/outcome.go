@@ -26,6 +26,7 @@ type Outcome struct {
 	Attempt  int
 	Token    uint64
 	Cause    Cause
+	Work     Work // set only by SummaryOutcome
 	Pod      string
 	Session  string
 	Started  time.Time
@@ -67,6 +68,7 @@ func SummaryOutcome(spec *jobdef.Spec, r *RecentOutcome) Outcome {
 		Through: r.Through.Time(),
 		Count:   max(r.Count, 1),
 		Kind:    r.Kind,
+		Work:    r.Work,
 		Attempt: r.Attempt,
 		Session: r.Session,
 		Started: r.Start.Time(),

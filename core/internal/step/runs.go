@@ -7,11 +7,12 @@ import (
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 )
 
-// end removes the run at index i and records ended as its outcome. It sets ended.Run and
+// end removes the run at index i and records ended as its outcome. It sets ended.Run, ended.Work and
 // ended.Count, and fills in the session and the reason if they are empty.
 func (s *stepper) end(i int, ended EndedRun) {
 	ended.Run = s.state.Runs[i]
 	ended.Count = 1
+	ended.Work = s.state.WorkOf(s.spec, &ended.Run)
 	if ended.Session == "" {
 		ended.Session = ended.Run.Owner()
 	}
@@ -23,11 +24,14 @@ func (s *stepper) end(i int, ended EndedRun) {
 		s.state.RemoveAt = max(s.state.RemoveAt, s.env.Now+outcomeRetention)
 	}
 
-	streak := s.streakAfter(&ended)
-	s.trackFailure(&ended) // must precede record, because the failure determines which successes count
+	before := s.state.FailureStreak(s.spec)
+	after := s.streakAfter(before, &ended)
+	s.trackFailure(&ended, after) // must precede record, because the failure determines which successes count
+	s.trackIrregularFailure(&ended)
 	s.trackSuccess(&ended)
 	s.record(ended)
-	s.markStreak(streak)
+	s.markStreak(after)
+	s.trackWorkTime(&ended, before.Count > 0)
 	if !ended.Run.queuedManual() {
 		s.restartInterval(ended.End)
 	}
@@ -67,6 +71,7 @@ func (s *stepper) recentOf(ended *EndedRun) RecentOutcome {
 	r := RecentOutcome{
 		Fire:       ended.Run.Fire,
 		Kind:       ended.Kind,
+		Work:       ended.Work,
 		Count:      ended.Count,
 		Attempt:    ended.Run.Attempt,
 		Start:      ended.Start,

@@ -46,6 +46,7 @@ type State struct {
 	Claimed       uint64       `json:"cl,omitempty"` // scheduled triggers claimed or queued since creation; limited by MaxRuns
 	Seq           uint64       `json:"s,omitempty"`  // number of outcomes recorded; a skipped range counts once
 	SuccessFire   clock.Micros `json:"ls,omitempty"` // latest fire time whose run succeeded
+	WorkTime      clock.Micros `json:"wt,omitempty"` // time for which the latest regular run worked, if it failed or was backfilled
 	IntervalStart clock.Micros `json:"iv,omitempty"` // when the current interval of an "after completion" schedule began
 	Holder        string       `json:"h,omitempty"`  // session that holds the job's due-index entry, overriding the assignment
 	Lane          string       `json:"w,omitempty"`  // the encoded lane.Label while the record is in a lane; the queue of a failed task
@@ -62,6 +63,8 @@ type State struct {
 	Chain      *ChainState `json:"fo,omitempty"` // nil unless the job has upstream or downstream jobs
 	Join       Join        `json:"jn,omitempty"` // unused successes of required upstream jobs
 	Transit    *Transit    `json:"mv,omitempty"` // nil except around a migration or a restore
+
+	IrregularFailure *IrregularFailure `json:"xf,omitempty"` // immutable; see [State.CurrentIrregularFailure]
 
 	JoinHeldFrom clock.Micros `json:"jh,omitempty"` // backfilled rounds from this nominal time on wait for an earlier run
 	JoinCheck    *JoinCheck   `json:"jc,omitempty"` // nil unless a join downstream is full or has unpaired rounds
@@ -196,6 +199,7 @@ type RecentOutcome struct {
 	Session    string // set only for every_pod jobs and jobs that fire at most once a minute
 	Kind       OutcomeKind
 	HasDetails bool // whether the history has more details
+	Work       Work // always RegularWork for a task, and after an older version has written the state
 }
 
 // Duration returns how long the run took, or the maximum duration if the run never started.
@@ -349,7 +353,7 @@ type outboxEntry struct {
 	Depth    int          `json:"d"`           // the run's origin.depth plus one
 	Entry    int          `json:"e,omitempty"` // the run's origin.entry
 	AllPods  bool         `json:"p,omitempty"` // the run completes a success of an every_pod job on all pods; older pods never set this
-	Backfill bool         `json:"b,omitempty"` // see Run.fromBackfill; older pods never set this
+	Backfill bool         `json:"b,omitempty"` // see Run.FromBackfill; older pods never set this
 	To       []string     `json:"-"`           // the remaining downstream jobs; stored in the extension
 }
 
@@ -380,7 +384,7 @@ type origin struct {
 	depth int // how much of maxCycleRuns the chain has used; 0 outside cycles
 	entry int // the entryHash during the first lap of a cycle, otherwise 0
 
-	backfill bool // see Run.fromBackfill
+	backfill bool // see Run.FromBackfill
 }
 
 // An auditEntry is the form in which the state stores a core.Act.

@@ -1,0 +1,247 @@
+package step
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/schedule"
+)
+
+func invoicesJob(s schedule.Schedule) jobdef.Job {
+	return jobdef.Job{
+		ID: "invoices", Schedule: s, Params: []jobdef.Param{{Name: "customer", Default: "all"}},
+		Labels: map[string]string{jobdef.LabelSuccessWithin: "25h"},
+	}
+}
+
+func oneCustomer() Event {
+	return Event{Type: EventRunNow, Params: jobdef.ValuesOf(map[string]string{"customer": "C-7"})}
+}
+
+func backfillOf(night clock.Micros) Event {
+	return Event{Type: EventBackfill, From: night, To: night + clock.Millisecond}
+}
+
+// runAll applies events, and ends all runs that they cause with kind. It returns the time of that end.
+func (f *fleetRecord) runAll(kind OutcomeKind, events ...Event) (end clock.Micros) {
+	f.t.Helper()
+	if f.step(events...); len(f.st.Runs) == 0 {
+		f.t.Fatalf("no run has started: %s", EncodeState(&f.st))
+	}
+	for len(f.st.Runs) > 0 {
+		end = f.env.Now
+		f.finishAll(func(*Run) OutcomeKind { return kind })
+	}
+	return end
+}
+
+// runNight runs the next fire time, and returns it.
+func (f *fleetRecord) runNight(kind OutcomeKind) (night, end clock.Micros) {
+	f.t.Helper()
+	night = f.st.Cursor
+	f.env.Now = night
+	return night, f.runAll(kind)
+}
+
+// A workModel holds what an operator knows about a nightly job from its runs alone.
+type workModel struct {
+	nights      []clock.Micros
+	failures    uint64       // of the regular work since it last succeeded
+	undone      clock.Micros // the time for which that work is missing
+	latest      clock.Micros // the latest time for which the regular work was due or done
+	lastSuccess clock.Micros
+
+	failedRequest Work // RegularWork if there is none
+	requestFor    clock.Micros
+	requestEnd    clock.Micros
+}
+
+func (m *workModel) regular(kind OutcomeKind, due, end clock.Micros) {
+	if kind == Succeeded {
+		m.failures, m.lastSuccess = 0, end
+		m.latest = max(m.latest, due)
+		return
+	}
+	m.failures++
+	m.undone = due
+}
+
+func (m *workModel) request(work Work, kind OutcomeKind, due, end clock.Micros) {
+	switch {
+	case kind == Failed && work != RegularWork:
+		m.failedRequest, m.requestFor, m.requestEnd = work, due, end
+	case kind == Succeeded && due >= m.requestFor && (work != CustomWork || m.failedRequest == CustomWork):
+		m.failedRequest = RegularWork
+	}
+}
+
+// act performs a random run on the record and in the model.
+func (m *workModel) act(f *fleetRecord, random *rand.Rand) string {
+	kind := []OutcomeKind{Succeeded, Failed}[random.IntN(2)]
+	f.env.Now += clock.Minute
+	now := f.env.Now
+	switch choice := random.IntN(4); {
+	case choice == 0 || len(m.nights) == 0:
+		night, end := f.runNight(kind)
+		m.nights = append(m.nights, night)
+		m.latest = night
+		m.regular(kind, night, end)
+		return fmt.Sprint("a night ", kind)
+	case choice == 1:
+		m.request(CustomWork, kind, now, f.runAll(kind, oneCustomer()))
+		return fmt.Sprint("a custom run ", kind)
+	case choice == 2:
+		end := f.runAll(kind, Event{Type: EventRunNow})
+		m.request(RegularWork, kind, now, end)
+		if kind == Failed && m.failures > 0 {
+			now = m.undone // a failed repair leaves the same work undone
+		}
+		m.regular(kind, now, end)
+		return fmt.Sprint("a manual run ", kind)
+	}
+
+	night := m.nights[max(0, len(m.nights)-1-random.IntN(3))]
+	end := f.runAll(kind, backfillOf(night))
+	work := PastWork
+	if m.failures > 0 && night >= m.undone || m.failures == 0 && night >= m.latest {
+		work = RegularWork
+		m.regular(kind, night, end)
+	}
+	m.request(work, kind, night, end)
+	return fmt.Sprint("a backfill of ", night.Time(), " ", kind)
+}
+
+func (m *workModel) check(f *fleetRecord) error {
+	if f.env.Now-m.requestEnd > irregularFailureRetention {
+		m.failedRequest = RegularWork
+	}
+	failedRequest := RegularWork
+	if failure := f.st.CurrentIrregularFailure(f.env.Now); failure != nil {
+		failedRequest = failure.Work
+	}
+	streak, last := f.st.FailureStreak(f.spec), f.st.LastSuccess()
+	switch {
+	case streak.Count != m.failures:
+		return fmt.Errorf("the streak is %+v, want %d failures", streak, m.failures)
+	case (last - m.lastSuccess).Duration().Abs() > 2*time.Millisecond:
+		return fmt.Errorf("the last success is %v, want %v", last.Time(), m.lastSuccess.Time())
+	case m.lastSuccess != 0 && (f.st.SuccessTimer(f.spec)-last).Duration().Abs() > time.Millisecond:
+		return fmt.Errorf("success-within counts from %v, want %v", f.st.SuccessTimer(f.spec).Time(), last.Time())
+	case failedRequest != m.failedRequest:
+		return fmt.Errorf("the failed request did %v work, want %v", failedRequest, m.failedRequest)
+	case m.failures > 0 && f.spec.Keep < 0 && f.st.CurrentFailure(f.spec) == nil:
+		return fmt.Errorf("a job without a history has lost the cause of %+v", streak)
+	}
+	return nil
+}
+
+func TestSuccessCountsOnlyForItsOwnWork(t *testing.T) {
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		job, pods := invoicesJob(schedule.Every(24*time.Hour)), 1
+		job.Keep = []int{-1, 1, 5, 20}[seed%4]
+		if seed%3 == 0 {
+			job.EveryPod, pods = jobdef.AllPods, 3
+		}
+		f, m := newFleetRecord(t, job, pods), &workModel{}
+		var log []string
+		for range 40 {
+			log = append(log, m.act(f, random))
+			if err := m.check(f); err != nil {
+				t.Fatalf("seed %d: after %q: %v", seed, log, err)
+			}
+		}
+	}
+}
+
+func TestEveryRunOfAManualJobIsRegular(t *testing.T) {
+	f := newFleetRecord(t, invoicesJob(schedule.Manual()), 1)
+	f.runAll(Failed, Event{Type: EventRunNow})
+	end := f.runAll(Succeeded, oneCustomer())
+	f.wantStreak(Streak{})
+	f.wantLastSuccess(end.Time())
+
+	f.runAll(Failed, oneCustomer())
+	if streak := f.st.FailureStreak(f.spec); streak.Count != 1 || f.st.IrregularFailure != nil {
+		t.Errorf("the state is %s", EncodeState(&f.st))
+	}
+}
+
+func TestDownstreamJobRecoversByARunForTheSameTime(t *testing.T) {
+	f := newFleetRecord(t, invoicesJob(schedule.Manual()), 1)
+	tonight := f.env.Now
+	after := func(night clock.Micros, backfill bool) Event {
+		run := downstreamRun{ID: f.env.Now, nominal: night, kind: Succeeded, Origin: origin{job: "extract", fire: f.env.Now, backfill: backfill}}
+		return Event{Type: EventDelivery, Delivery: &Delivery{From: "extract", Sent: f.env.Now, Runs: []downstreamRun{run}}}
+	}
+	f.runAll(Failed, after(tonight, false))
+	failed := f.st.FailureStreak(f.spec)
+
+	f.runAll(Succeeded, oneCustomer())
+	f.runAll(Succeeded, after(tonight-7*clock.Day, true))
+	f.wantStreak(failed)
+	f.wantLastSuccess(time.Time{})
+	if fire := f.st.LastSuccessFire(f.spec); fire != 0 {
+		t.Errorf("the handler would continue from %v", fire.Time())
+	}
+
+	end := f.runAll(Succeeded, after(tonight, true))
+	f.wantStreak(Streak{})
+	f.wantLastSuccess(end.Time())
+}
+
+func TestSuccessOfAnEarlierRunLeavesALaterFailure(t *testing.T) {
+	for _, keep := range []int{-1, 20} {
+		f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Every(time.Hour), Overlap: jobdef.OverlapAllow, Keep: keep}, 1)
+		for range 3 {
+			f.env.Now = f.st.Cursor
+			f.step()
+		}
+		runs := f.st.Runs
+		for _, i := range []int{0, 2, 1} {
+			kind := []OutcomeKind{Failed, Succeeded, Failed}[i]
+			f.step(Event{Type: EventFinished, RunResult: RunResult{Claim: runs[i].Claim, Kind: kind, At: f.env.Now}})
+		}
+		f.wantStreak(Streak{Count: 1, Since: runs[2].Fire})
+		f.runNight(Succeeded)
+		f.wantStreak(Streak{})
+	}
+}
+
+func TestLostCustomRunIsWithdrawnWithoutEndingTheStreak(t *testing.T) {
+	f := newFleetRecord(t, invoicesJob(schedule.Every(24*time.Hour)), 1)
+	night, _ := f.runNight(Failed)
+	f.step(oneCustomer())
+	lost := f.st.Runs[0]
+	f.finishAll(func(*Run) OutcomeKind { return Lost })
+	if f.st.CurrentIrregularFailure(f.env.Now) == nil {
+		t.Error("the lost run is not reported")
+	}
+
+	f.step(Event{Type: EventFinished, Run: &lost, RunResult: RunResult{Claim: lost.Claim, Kind: Succeeded, At: f.env.Now}})
+	f.wantStreak(Streak{Count: 1, Since: night})
+	if failure := f.st.IrregularFailure; failure != nil {
+		t.Errorf("the state still has %+v", failure)
+	}
+}
+
+func TestCustomRunThatFailsOnOnePodIsNoSuccessForAJoin(t *testing.T) {
+	job := invoicesJob(schedule.Every(24 * time.Hour))
+	job.EveryPod, job.OnSuccess = jobdef.AllPods, []string{"report"}
+	f := newFleetRecord(t, job, 3)
+	f.step(oneCustomer())
+	first := f.st.Runs[0].Fire
+	f.finishAll(func(r *Run) OutcomeKind {
+		if r.Fire == first {
+			return Failed
+		}
+		return Succeeded
+	})
+	if outbox := f.st.Chain.Outbox; len(outbox) != 2 || outbox[0].AllPods || outbox[1].AllPods {
+		t.Errorf("the outbox is %+v", outbox)
+	}
+}

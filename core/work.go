@@ -1,0 +1,35 @@
+package core
+
+import "github.com/belfry-io/belfry/core/internal/step"
+
+// A Work tells whether a run does its job's regular work. Only such runs affect
+// [JobStatus.FailureStreak], [JobStatus.LastSuccess] and [LabelSuccessWithin]. Every run starts the
+// job's downstream jobs, whatever its Work.
+type Work uint8
+
+// These are the kinds of work.
+const (
+	// RegularWork is done by every run that is neither CustomWork nor PastWork.
+	RegularWork Work = iota
+
+	// CustomWork is done by a run with a custom payload, or with other parameter values than the
+	// defaults. For a job that only runs manually, any parameter values are regular.
+	CustomWork
+
+	// PastWork is done by a backfilled run, or a run downstream of one, for a time before the job's
+	// latest fire time. While the job is failing, that limit is the time of its latest failure.
+	PastWork
+)
+
+// String returns "regular", "custom" or "past".
+func (w Work) String() string { return step.Work(w).String() }
+
+// MarshalText returns the result of String.
+func (w Work) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
+
+// UnmarshalText parses the result of String.
+func (w *Work) UnmarshalText(b []byte) error {
+	v, err := step.ParseWork(b)
+	*w = Work(v)
+	return err
+}
