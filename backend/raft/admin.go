@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -164,7 +165,19 @@ func (n *node) status() Status {
 	for _, s := range n.servers() {
 		st.Members = append(st.Members, n.member(s, l))
 	}
+	st.Absent = absentHosts(n.settings.Hosts, n.addr, st.Members)
 	return st
+}
+
+// absentHosts returns the value of [Status.Absent]. A list that lacks the member's own address may name the
+// members in another way, so it says nothing about who is absent.
+func absentHosts(hosts []string, own string, members []Member) []string {
+	if !isListed(hosts, own) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+		return slices.ContainsFunc(members, func(m Member) bool { return m.Addr == host })
+	})
 }
 
 // bootstrapHost returns the host that may bootstrap the cluster, which is the first in the host

@@ -20,6 +20,11 @@ const (
 	stayIfPossible                  // the URL lists the member, so it is expected to return
 )
 
+// isListed reports whether a host list describes a fault-tolerant cluster that includes the given address.
+func isListed(hosts []string, addr string) bool {
+	return len(hosts) >= membership.MinFaultTolerantVoters && slices.Contains(hosts, addr)
+}
+
 // prepareShutdown prepares the cluster for this member's shutdown. A member whose vote is needed
 // first waits for the pods that still have outcomes to write.
 func (n *node) prepareShutdown() {

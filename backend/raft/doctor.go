@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -81,6 +82,9 @@ func checkCluster(st *Status) []core.Finding {
 	switch spare := reachable - needed; {
 	case st.Leader == "":
 		found.addAbout(core.TopicMembers, true, "leader", fmt.Sprintf("start more voters: %d of %d must be running and able to reach each other", needed, voters), "the cluster has no leader, so no job can be claimed")
+	case voters == 1 && len(st.Absent) > 0:
+		found.addAbout(core.TopicMembers, true, "voters", "start the pods at those addresses; if the cluster is meant to be smaller, remove the addresses from the members' URLs",
+			"the cluster has only one voter, because its URL lists members that are absent: %s", strings.Join(st.Absent, ", "))
 	case voters == 1:
 		found.add(false, "voters", "start pods with a data directory on two more machines", "the cluster has only one voter: no job starts while it is down, and the jobs are lost if its disk fails")
 	case spare < 0:
@@ -148,13 +152,13 @@ func (s *Store) memberStatuses(ctx context.Context, members []Member) ([]Status,
 func unreachableFindings(m *Member, st *Status, err error) []core.Finding {
 	var found findings
 	if m.Unknown {
-		found.add(false, memberLabel(m), "restart its pod, or check the network path to it", "the member is unreachable from this machine, and no leader could be queried: %v", err)
+		found.addAbout(core.TopicMembers, false, memberLabel(m), "restart its pod, or check the network path to it", "the member is unreachable from this machine, and no leader could be queried: %v", err)
 		return found
 	}
 	if st.Role != "leader" {
 		return nil
 	}
-	found.add(false, memberLabel(m), "check this machine's credentials, and the network and the firewall between it and the member", "the member is reachable from the leader, but not from this machine: %v", err)
+	found.addAbout(core.TopicMembers, false, memberLabel(m), "check this machine's credentials, and the network and the firewall between it and the member", "the member is reachable from the leader, but not from this machine: %v", err)
 	return found
 }
 

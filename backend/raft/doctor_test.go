@@ -38,6 +38,7 @@ func TestCheckCluster(t *testing.T) {
 		st := &Status{Role: "leader", Leader: "0"}
 		for i := range voters + others {
 			m := Member{ID: string(rune('0' + i)), Voter: i < voters, Leader: i == 0}
+			m.Addr = m.ID
 			if slices.Contains(silent, i) {
 				m.Silent = time.Minute
 			}
@@ -49,6 +50,10 @@ func TestCheckCluster(t *testing.T) {
 	leaderless.Leader = ""
 	skewed := members(3, 0)
 	skewed.Members[2].Skew = -time.Hour
+	listed := func(st *Status, hosts ...string) *Status {
+		st.Absent = absentHosts(hosts, "0", st.Members)
+		return st
+	}
 	for name, c := range map[string]struct {
 		st   *Status
 		want []string
@@ -56,6 +61,12 @@ func TestCheckCluster(t *testing.T) {
 		"three":                  {members(3, 0), nil},
 		"three and others":       {members(3, 4), nil},
 		"one":                    {members(1, 0), []string{"voters"}},
+		"one of three listed":    {listed(members(1, 0), "0", "1", "2"), []string{"voters!"}},
+		"two of three listed":    {listed(members(1, 1), "0", "1", "2"), []string{"voters!"}},
+		"one of two listed":      {listed(members(1, 0), "0", "1"), []string{"voters"}},
+		"listed non-voters":      {listed(members(1, 2), "0", "1", "2"), []string{"voters"}},
+		"listed by other names":  {listed(members(1, 1), "a", "b", "c"), []string{"voters"}},
+		"three of four listed":   {listed(members(3, 0), "0", "1", "2", "3"), nil},
 		"two":                    {members(2, 0), []string{"voters!"}},
 		"four":                   {members(4, 0), []string{"voters"}},
 		"four, one silent":       {members(4, 0, 3), []string{"member", "voters!"}},

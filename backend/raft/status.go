@@ -35,6 +35,10 @@ type Status struct {
 
 	Members []Member `json:"members"`
 
+	// Absent holds the addresses in the reporting member's host list that belong to no member. It is empty
+	// unless that list has three or more hosts and includes the reporting member.
+	Absent []string `json:"absent,omitempty"`
+
 	// RolledBack is true if the leader has detected that the store was rolled back to older data.
 	// The leader rejects clients that have seen a write that was lost in the rollback. To resume
 	// serving these clients, call [Store.Adopt].

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/backend/internal/storeurl"
-	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/bytesize"
 	"github.com/belfry-io/belfry/internal/base/textfile"
@@ -40,8 +39,7 @@ func ParseURL(raw string) (Settings, error) {
 	if err != nil {
 		return Settings{}, fmt.Errorf("raft url: %w", err)
 	}
-	isListed := len(s.Hosts) >= membership.MinFaultTolerantVoters && slices.Contains(s.Hosts, s.Advertise)
-	if isListed && s.departure == leaveByDefault {
+	if isListed(s.Hosts, s.Advertise) && s.departure == leaveByDefault {
 		s.departure = stayIfPossible
 	}
 	return s, nil
