@@ -18,6 +18,7 @@ type health struct {
 	log *slog.Logger
 
 	mu       sync.Mutex
+	tested   bool // an upload has ended
 	failure  error
 	since    time.Time // of the first failure in a row
 	active   int       // uploads in progress
@@ -47,7 +48,7 @@ func (h *health) end(ctx context.Context, err error) {
 		h.since = h.progress
 	}
 	if ctx.Err() == nil {
-		h.failure = err
+		h.failure, h.tested = err, true
 	}
 	h.mu.Unlock()
 	switch {
@@ -82,7 +83,7 @@ func (w *Writer) Status() core.ArchiveStatus {
 	h := &w.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	status.LastDrop = h.lastDrop
+	status.LastDrop, status.Untested = h.lastDrop, !h.tested
 	switch {
 	case h.failure != nil:
 		status.Error = h.failure.Error()

@@ -14,6 +14,7 @@ type ArchiveStatus struct {
 	Location    string    `json:"location"`
 	Writer      string    `json:"writer"`                 // identifies the writing process, across its sessions
 	Error       string    `json:"error,omitempty"`        // why uploads fail; empty if they work
+	Untested    bool      `json:"untested,omitzero"`      // no upload has ended yet, so an empty Error proves nothing
 	Since       time.Time `json:"since,omitzero"`         // when uploads began to fail
 	ExpiryError string    `json:"expiry_error,omitempty"` // why the archive does not keep its limits
 	LastDrop    time.Time `json:"last_drop,omitzero"`     // when the pod last dropped output or an outcome
@@ -54,6 +55,7 @@ func (s *Scheduler) describeArchive() *fleet.Archive {
 		Location:    format.FirstBytes(status.Location, maxArchiveText),
 		Writer:      format.FirstBytes(status.Writer, maxArchiveText),
 		Error:       format.FirstBytes(status.Error, maxArchiveText),
+		Untested:    status.Untested,
 		Since:       clock.FromTime(status.Since),
 		ExpiryError: format.FirstBytes(status.ExpiryError, maxArchiveText),
 		LastDrop:    clock.FromTime(status.LastDrop),
@@ -68,6 +70,7 @@ func publicArchiveStatus(a *fleet.Archive) *ArchiveStatus {
 		Location:    a.Location,
 		Writer:      a.Writer,
 		Error:       a.Error,
+		Untested:    a.Untested,
 		Since:       a.Since.Time(),
 		ExpiryError: a.ExpiryError,
 		LastDrop:    a.LastDrop.Time(),

@@ -8,8 +8,8 @@ import (
 )
 
 // An Activity describes one pod's attempts of the jobs, or of the tasks, that have the same queue and
-// handler. A pod reports it only while tasks wait or such attempts fail on some pod, and forgets it
-// when it restarts.
+// handler. A pod reports it only while tasks wait or such attempts fail on some pod, and for ten minutes
+// after they have begun to succeed. It forgets the activity when it restarts.
 type Activity struct {
 	Session string
 	Queue   string
@@ -26,7 +26,7 @@ type Activity struct {
 }
 
 // FailedAttempts describes the attempts of an [Activity] that have failed or timed out since its
-// latest success. It is reset after two hours without a failure.
+// latest success. It is reset by a cordon, and after two hours without a failure.
 type FailedAttempts struct {
 	Count       int
 	First, Last time.Time

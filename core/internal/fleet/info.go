@@ -77,6 +77,7 @@ type Archive struct {
 	Location    string       `json:"at"`
 	Writer      string       `json:"id"`
 	Error       string       `json:"err,omitempty"`
+	Untested    bool         `json:"new,omitempty"`
 	Since       clock.Micros `json:"since,omitempty"`
 	ExpiryError string       `json:"expiry,omitempty"`
 	LastDrop    clock.Micros `json:"drop,omitempty"`

@@ -16,7 +16,8 @@ import (
 const (
 	activityMemory  = 120 * clock.Minute // longer than the default delay between two retries
 	lateStartMemory = 15 * clock.Minute
-	maxActivities   = 32 // in one heartbeat
+	clearedMemory   = 10 * clock.Minute // for which health checks can see that a class has stopped failing
+	maxActivities   = 32                // in one heartbeat
 	maxFailedTasks  = 4
 	durationWindow  = 100 // successes; counting them instead of time remembers the long tasks of a nightly batch
 )
@@ -32,6 +33,7 @@ type activity struct {
 	fleet.Activity
 
 	startedLate clock.Micros // when a task last started after a wait
+	cleared     clock.Micros // of the first success, or when a success or a cordon last ended the streak
 	crashed     clock.Micros // when Crasher was lost
 	freshGroup  string       // of the latest fresh failure
 	durations   recentDurations
@@ -88,11 +90,27 @@ func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
 		return
 	}
 
+	if a.Succeeded == 0 || a.Streak.Count > 0 {
+		a.endStreak(event.At)
+	}
 	a.Succeeded = event.At
 	a.durations.add(event.At - event.Started)
 	a.WorkingSince = cmp.Or(a.WorkingSince, event.Started)
+}
+
+func (a *activity) endStreak(now clock.Micros) {
 	a.Streak = fleet.Streak{}
 	a.freshGroup = ""
+	a.cleared = now
+}
+
+// noteCordon forgets the pod's failures, because the uncordon will declare the pod repaired.
+func (l *activityLog) noteCordon(now clock.Micros) {
+	for _, a := range l.byClass {
+		if a.Streak.Count > 0 {
+			a.endStreak(now)
+		}
+	}
 }
 
 func (a *activity) noteFailure(held *heldRun, event *step.Event) {
@@ -140,8 +158,8 @@ func (l *activityLog) noteOutcome(spec *jobdef.Spec, outcome *step.EndedRun) {
 	}
 }
 
-// publish selects the classes for the next heartbeats. A pod publishes a class only while
-// tasks wait or some pod has failures, so the heartbeats of a healthy cluster stay small.
+// publish selects the classes for the next heartbeats. A pod publishes a class only while tasks wait, some
+// pod has failures, or the class has just begun to work, so the heartbeats of a healthy cluster stay small.
 func (l *activityLog) publish(view *fleet.View, runs heldRuns, backlog bool, now clock.Micros) {
 	var failing map[fleet.ActivityClass]bool
 	for _, peer := range view.All {
@@ -169,7 +187,7 @@ func (l *activityLog) publish(view *fleet.View, runs heldRuns, backlog bool, now
 			a.Longest = a.durations.longest()
 		}
 		tasksWait := class.Tasks && (backlog || now-a.startedLate < max(lateStartMemory, 2*a.Longest))
-		if tasksWait || failing[class] || a.Streak.Count > 0 || a.Crasher != "" {
+		if tasksWait || failing[class] || a.Streak.Count > 0 || a.Crasher != "" || now-a.cleared < clearedMemory {
 			list = append(list, a.Activity)
 		}
 	}

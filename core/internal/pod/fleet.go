@@ -78,5 +78,8 @@ func (pod *Pod) setView(view *fleet.View, now clock.Reading) {
 	for job := range pod.plan.Owners(plan.ForListing) {
 		pod.plan.SetTimer(&jobOf(job).entry, now.Store)
 	}
+	if pod.fleet.isCordoned(pod.session.id) {
+		pod.heartbeat.activity.noteCordon(now.Store)
+	}
 	pod.heartbeat.activity.publish(view, pod.runs, pod.feed.Backlogged(), now.Store)
 }
