@@ -96,7 +96,7 @@ func (s *summary) noticeAbout(task *core.JobStatus, x *snapshot) *Notice {
 	notice := s.Notice
 	if p := x.WithFailingExample(*s.backlog, task); p != nil { // the error of the first example may belong to another team
 		notice.Problem = explain.Printable(p.Cause)
-		notice.Remedy = p.Remedy
+		notice.Remedy = p.Remedy.String()
 		notice.Output = endOfOutput(explain.LastFailedAttempt(task))
 		return &notice
 	}
@@ -105,7 +105,7 @@ func (s *summary) noticeAbout(task *core.JobStatus, x *snapshot) *Notice {
 	if wait == nil || !isSelected(wait) {
 		return nil
 	}
-	notice.Remedy = wait.Remedy
+	notice.Remedy = wait.Remedy.String()
 	notice.Output = ""
 	return aboutWaitingTask(notice, wait, task, x.Now)
 }

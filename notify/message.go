@@ -107,7 +107,7 @@ func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
 func noticeOfProblem(p *health.Problem) Notice {
 	return Notice{
 		Job: p.Subject, Kind: noticeKind(p.Kind), ProblemKind: string(p.Kind), Severity: string(p.Severity),
-		Problem: explain.Printable(p.Cause), Remedy: p.Remedy, Since: p.Since, causedBy: p.CausedBy, attempt: p.Attempt,
+		Problem: explain.Printable(p.Cause), Remedy: p.Remedy.String(), Since: p.Since, causedBy: p.CausedBy, attempt: p.Attempt,
 	}
 }
 

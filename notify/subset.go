@@ -156,7 +156,7 @@ func (p *subset) summaries(at *scanState) []summary {
 	}
 	if count := max(len(p.untracked), at.Untracked, at.UntrackedBefore); count > 0 {
 		problem := health.UnreadFailures(count)
-		problem.Remedy = "resolve the open alerts, and list the other problems with belfry doctor --all"
+		problem.Remedy = health.Advise("resolve the open alerts, and list the other problems with belfry doctor --all")
 		p.add(untrackedName, problem, fmt.Sprintf("at least %d jobs have a problem, but the notifier has no room to track them", count))
 	}
 	return slices.SortedFunc(maps.Values(p.found), func(a, b summary) int { return cmp.Compare(a.Job, b.Job) })

@@ -111,7 +111,7 @@ func (c *taskCheck) evaluate(ctx context.Context, pattern string, a *taskAlert, 
 		notice.Kind, notice.Tasks, notice.Since = Failing, fresh, g.Ended.UTC()
 		notice.ProblemKind, notice.Severity = string(health.TasksFailed), string(health.FailedTasksSeverity)
 		notice.Problem, notice.Output = c.describe(ctx, g, fresh)
-		notice.Remedy = health.FailedTasksRemedy(g.ID)
+		notice.Remedy = health.FailedTasksRemedy(g.ID).String()
 	case a.Open && g.Total == 0:
 		a.Open, notice.Problem = false, "no failed tasks are left"
 	case a.Open && c.corrected(ctx, pattern, g):

@@ -25,6 +25,8 @@ type alert struct {
 
 	ProblemKind health.Kind `json:"problem_kind"` // more specific than Kind
 
+	RemedyParts []health.RemedyPart `json:"remedy_parts,omitempty"` // see [health.Remedy.Parts]
+
 	Description string `json:"description,omitempty"` // set if all affected jobs share it
 	Runbook     string `json:"runbook,omitempty"`     // URL
 }
@@ -48,7 +50,8 @@ func alertsOf(problems []health.Problem) []alert {
 func alertOf(g *health.Group) alert {
 	a := alert{
 		Severity: g.Severity, Kind: alertKind(g.Kind), ProblemKind: g.Kind,
-		Title: g.Title(), Detail: g.Cause, Remedy: g.Remedy, Since: g.Since, Next: g.Next,
+		Title: g.Title(), Detail: g.Cause, Since: g.Since, Next: g.Next,
+		Remedy: g.Remedy.String(), RemedyParts: g.Remedy.Parts(),
 		Description: g.Description, Runbook: g.Runbook,
 	}
 	switch g.Kind.Area() {

@@ -28,7 +28,7 @@ func (a *api) ready(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	if _, err := a.s.Now(ctx); err != nil {
 		p := health.Outage(err)
-		notReady(w, p.Cause+"; "+p.Remedy)
+		notReady(w, p.Cause+"; "+p.Remedy.String())
 		return
 	}
 	if (a.opts.Pod || a.s.Started()) && !a.awaitPod(ctx) {

@@ -24,7 +24,7 @@ type ArchiveProblem struct {
 	Severe bool
 	Title  string // completes a sentence that begins with "the archive"
 	Detail string // as one of the pods reports it
-	Remedy string
+	Remedy Remedy
 	Since  time.Time // zero if unknown
 	Pods   []*core.Pod
 }
@@ -33,15 +33,15 @@ type ArchiveProblem struct {
 func ArchiveProblems(pods []core.Pod, now time.Time) []ArchiveProblem {
 	upload := ArchiveProblem{
 		Kind: ArchiveUpload, Severe: true, Title: "accepts no writes",
-		Remedy: "check the archive's location, credentials and free space; the pods retry, but drop data when their spool is full",
+		Remedy: Advise("check the archive's location, credentials and free space; the pods retry, but drop data when their spool is full"),
 	}
 	expiry := ArchiveProblem{
 		Kind: ArchiveExpiry, Title: "does not keep its limits",
-		Remedy: "check that the pods may list and delete the archive's objects; they try again by themselves",
+		Remedy: Advise("check that the pods may list and delete the archive's objects; they try again by themselves"),
 	}
 	dropped := ArchiveProblem{
 		Kind: ArchiveDropped, Title: "lacks some recent output or outcomes",
-		Remedy: "check the archive's speed, and the free space in the directory of --archive-spool",
+		Remedy: Advise("check the archive's speed, and the free space in the directory of --archive-spool"),
 	}
 	for i := range pods {
 		pod := &pods[i]

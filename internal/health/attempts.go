@@ -141,9 +141,9 @@ func (c *Cluster) setFailingExample(p *Problem, task *core.JobStatus) {
 	p.Task = task
 	p.Cause = fmt.Sprintf("every recent attempt of the handler %s in the queue %s has failed: %s",
 		task.Handler, queueOf(&task.Job), explain.CauseOf(c.latestFailure(task)))
-	p.Remedy = fixError(task.ID) + "run belfry task retry " + explain.ShellQuote(task.ID)
+	p.Remedy = fixError(task.ID, retryTask(task.ID))
 	if explain.TaskExpired(task, c.Now) {
-		p.Remedy = fixError(task.ID) + "enqueue a new task, because that one has expired"
+		p.Remedy = fixError(task.ID, Advise("enqueue a new task, because that one has expired"))
 	}
 }
 

@@ -104,15 +104,18 @@ func (c *Cluster) backlogProblem(b *Backlog) *Problem {
 	task := b.Oldest
 	p := &Problem{Subject: TasksName(task), Severity: Severe, Since: b.Since, Task: task, Count: b.Count, AtLeast: b.AtLeast}
 	queue := c.queue(queueOf(&task.Job))
-	missing := cmp.Or(b.missing, UnservedJob(c.Pods, &task.Job, c.Now))
-	if missing == missingHandler(queue.Name, task.Handler) {
+	missing := b.missing
+	if !missing.Exists() {
+		missing = UnservedJob(c.Pods, &task.Job, c.Now)
+	}
+	if missing.Cause == missingHandler(queue.Name, task.Handler).Cause {
 		missing = missingTaskHandler(queue.Name, task.Handler)
 	}
 
 	switch {
 	case task.Problem != "":
 		p.Kind, p.Cause = TasksUnreadable, task.Problem
-		p.Remedy = "upgrade the machines that report it, or run belfry task delete " + explain.ShellQuote(task.ID)
+		p.Remedy = Advise("upgrade the machines that report it, or ", deleteTask(task.ID))
 	case c.Now.Sub(p.Since) <= core.OverdueAfter, task.AwaitsMigration:
 		return nil
 	case missing.Exists():
@@ -136,7 +139,7 @@ func (c *Cluster) oldTasks() (found []Problem) {
 			Kind: TasksOld, Subject: "old " + TasksName(&old.Oldest), Severity: Severe,
 			Since: old.Since, Task: &old.Oldest, Count: old.Count, AtLeast: true,
 			Cause:  "tasks have been due for over 40 days, and after 48 days later tasks can pass them, even in an ordered group",
-			Remedy: "let these tasks finish or cancel them; see what they wait for with belfry why " + explain.ShellQuote(old.Oldest.ID),
+			Remedy: Advise("let these tasks finish or cancel them; see what they wait for ", withWhy(old.Oldest.ID)),
 		})
 	}
 	return found
@@ -154,16 +157,16 @@ func (c *Cluster) judgeWait(p *Problem, q *core.QueueStatus) *Problem {
 	job := &p.Task.Job
 	waited := c.timeSince(p.Since, job)
 	lastStart, stallLimit := c.progress(job, q)
-	p.Remedy = "start more pods for the queue " + q.Name + ", or raise their --concurrency or --queue-limits"
+	p.Remedy = Advise("start more pods for the queue ", q.Name, ", or raise their --concurrency or --queue-limits")
 	if q.Throttled {
-		p.Remedy = fmt.Sprintf("raise the queue's rate of %v with belfry queues set %s --rate", q.Rate, explain.ShellQuote(q.Name))
+		p.Remedy = Advise("raise the queue's rate of ", q.Rate, " ", withQueueRate(q.Name))
 	}
 
 	switch idle := c.timeSince(explain.Later(lastStart, p.Since), job); {
 	case idle > stallLimit:
 		p.Kind = TasksStalled
 		p.Cause = fmt.Sprintf("the pods with the handler %s have started no task of the queue %s for %v", job.Handler, q.Name, explain.Round(idle))
-		p.Remedy += "; if belfry task list --state running shows tasks that hang, restart their pods; if workers are free, check the pods' logs"
+		p.Remedy = Advise(p.Remedy, "; if ", taskList("running", ""), " shows tasks that hang, restart their pods; if workers are free, check the pods' logs")
 	case q.MaxWait > 0 && waited > q.MaxWait:
 		p.Kind = TasksLate
 		p.Cause = fmt.Sprintf("tasks of the queue %s have waited for %v, but its limit is %s", q.Name, explain.Round(waited), timetext.Short(q.MaxWait))

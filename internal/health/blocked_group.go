@@ -20,7 +20,6 @@ func (c *Cluster) blockedGroups() (found []Problem) {
 
 func (c *Cluster) blockedGroup(blocked *core.OverdueTasks) *Problem {
 	first := &blocked.Oldest
-	id := explain.ShellQuote(first.ID)
 	p := &Problem{Kind: TasksStalled, Subject: first.ID, Severity: Severe, Task: first, Count: blocked.Count, AtLeast: true}
 	limit := busyStall
 
@@ -30,11 +29,11 @@ func (c *Cluster) blockedGroup(blocked *core.OverdueTasks) *Problem {
 	case core.TaskPaused:
 		began = first.Paused.Since
 		p.Severity = severeIf(first.Paused.Until.IsZero())
-		p.Remedy = "cancel that task, or run belfry job resume " + id
+		p.Remedy = Advise("cancel that task, or ", ResumeJob(first.ID))
 	case core.TaskRunning:
 		began = first.Pending[0].Claimed
 		_, limit = c.progress(&first.Job, c.queue(queueOf(&first.Job)))
-		p.Remedy = "give such tasks a shorter timeout; restart its pod, or give the task up with belfry task cancel " + id
+		p.Remedy = Advise("give such tasks a shorter timeout; restart its pod, or give the task up ", withTaskCancel(first.ID))
 	default:
 		return nil
 	}

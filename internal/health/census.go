@@ -39,7 +39,7 @@ func (c *Cluster) CountedJobProblems() (found []Problem) {
 func UnreadFailures(count int) *Problem {
 	return &Problem{
 		Kind: JobFailing, Severity: Severe, Count: count,
-		Cause: "too many jobs are failing to read all of them", Remedy: "list the failures with belfry runs --failed --all",
+		Cause: "too many jobs are failing to read all of them", Remedy: Advise("list the failures ", withFailedRuns()),
 	}
 }
 
@@ -47,7 +47,7 @@ func UnreadFailures(count int) *Problem {
 func UnreadDelays(count int) *Problem {
 	return &Problem{
 		Kind: JobOverdue, Severity: Severe, Count: count,
-		Cause: "too many jobs are overdue to read all of them", Remedy: "find the cause with belfry doctor",
+		Cause: "too many jobs are overdue to read all of them", Remedy: Advise("find the cause with belfry doctor"),
 	}
 }
 

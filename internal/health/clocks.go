@@ -20,7 +20,7 @@ const (
 
 // clockProblems compares the pods' clocks with the store's, and with each other.
 func (c *Cluster) clockProblems() (found []Problem) {
-	const remedy = "synchronize the clock of the pod's machine with NTP"
+	remedy := Advise("synchronize the clock of the pod's machine with NTP")
 	var others []*core.Pod
 	for i := range c.Pods {
 		switch p := &c.Pods[i]; {
@@ -32,7 +32,7 @@ func (c *Cluster) clockProblems() (found []Problem) {
 			found = append(found, podProblem(PodClock, Severe, p, cause, remedy))
 		case !isLive(p, c.Now):
 		case p.ClockOff:
-			found = append(found, podProblem(PodClock, Notice, p, "it is comparing its clock with the other pods before it claims runs", "wait for about a second"))
+			found = append(found, podProblem(PodClock, Notice, p, "it is comparing its clock with the other pods before it claims runs", Advise("wait for about a second")))
 		default:
 			others = append(others, p)
 		}
@@ -46,7 +46,7 @@ func (c *Cluster) clockProblems() (found []Problem) {
 	if spread := ahead.Skew - behind.Skew; spread > maxClockSpread {
 		cause := fmt.Sprintf("its clock is %v ahead of the clock of pod %s; timestamps in handlers and logs differ by that much, "+
 			"and so can the cluster time if the backend has no clock", explain.Round(spread), behind.Name)
-		found = append(found, podProblem(PodClock, Notice, ahead, cause, "run NTP (chrony) on the pods' machines"))
+		found = append(found, podProblem(PodClock, Notice, ahead, cause, Advise("run NTP (chrony) on the pods' machines")))
 	}
 	return found
 }
@@ -71,6 +71,6 @@ func (x *Judge) aheadOfClock(j *core.JobStatus) *Problem {
 	return &Problem{
 		Kind: JobAhead, Severity: Severe, Next: j.Next,
 		Cause:  "fire times were processed early while the backend's clock was ahead, so the next one is " + explain.UTC(j.Next),
-		Remedy: "run NTP (chrony) on the backend's machine, and start the job manually until it resumes at that time",
+		Remedy: Advise("run NTP (chrony) on the backend's machine, and start the job manually until it resumes at that time"),
 	}
 }

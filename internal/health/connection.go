@@ -24,7 +24,7 @@ type Probe struct {
 // running pods use their own clocks, so it also sets c.Now from the client's clock.
 func (c *Cluster) ApplyProbe(probe Probe) (found []Problem) {
 	add := func(severity Severity, subject, cause, remedy string) {
-		found = append(found, Problem{Kind: Connection, Severity: severity, Subject: subject, Cause: cause, Remedy: remedy})
+		found = append(found, Problem{Kind: Connection, Severity: severity, Subject: subject, Cause: cause, Remedy: Advise(remedy)})
 	}
 
 	const moveCloser = "check the network and the load on the backend, and run the pods close to the backend"

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // suspectProblem reports that work waits on a pod for runs that may crash it, or returns nil.
@@ -22,7 +21,7 @@ func suspectProblem(pod *core.Pod) *Problem {
 		return nil
 	}
 	return new(podProblem(PodSuspects, Notice, pod, strings.Join(causes, "; "),
-		"wait, or start more pods; if pods keep crashing, search their logs for the last event=suspect before each crash"))
+		Advise("wait, or start more pods; if pods keep crashing, search their logs for the last event=suspect before each crash")))
 }
 
 func queueList(queues []string) string {
@@ -60,6 +59,6 @@ func (c *Cluster) failedRecently(pod *core.Pod) bool {
 	return slices.ContainsFunc(c.Survey.Activity, func(a core.Activity) bool { return a.Session == pod.Session && a.Failed.Count > 0 })
 }
 
-func failingPodRemedy(pod *core.Pod) string {
-	return "correct the cause that the pod's log shows; until then, run belfry maintenance cordon " + explain.ShellQuote(pod.Name) + " --reason failing"
+func failingPodRemedy(pod *core.Pod) Remedy {
+	return Advise("correct the cause that the pod's log shows; until then, ", cordonFailingPod(pod.Name))
 }

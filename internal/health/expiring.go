@@ -7,7 +7,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/credexpiry"
-	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // tokenProblems reports the tokens that expire soon.
@@ -21,8 +20,7 @@ func (c *Cluster) tokenProblems() (found []Problem) {
 		}
 		found = append(found, Problem{
 			Kind: TokenExpiring, Subject: "token", Severity: Notice, Cause: description + " " + credexpiry.Describe(t.Expires, c.Now),
-			Remedy: "create a replacement with belfry token create, switch the clients to it, and run belfry token revoke " +
-				explain.ShellQuote(cmp.Or(t.Name, "NAME")),
+			Remedy: Advise("create a replacement ", withTokenCreate(), ", switch the clients to it, and ", revokeToken(cmp.Or(t.Name, "NAME"))),
 		})
 	}
 	check(&c.OwnToken, "the token of this command")
@@ -60,7 +58,7 @@ func (c *Cluster) calendarProblems() (found []Problem) {
 		found = append(found, Problem{
 			Kind: CalendarEnded, Subject: "calendars", Severity: Notice,
 			Cause:  fmt.Sprintf("calendar %s has no future dates, but is used by %s", name, plural(uses[name], "job")),
-			Remedy: "add the dates for the coming years with belfry calendar put " + explain.ShellQuote(name) + " FILE",
+			Remedy: Advise("add the dates for the coming years ", withCalendarPut(name)),
 		})
 	}
 	return found

@@ -19,6 +19,8 @@ type Group struct {
 
 	Subjects []string // omits the jobs that were only counted
 	Mixed    bool     // the causes differ
+
+	remediesDiffer bool
 }
 
 // numbers matches numbers and durations, which are ignored when causes are compared.
@@ -54,7 +56,7 @@ func Groups(problems []Problem, maxGroups int) []Group {
 		key, kind := keyOf(&p), groupKey{kind: p.Kind, severity: p.Severity}
 		if _, known := index[key]; !known && p.Kind.Area() == AreaJobs && groupsOfKind[kind] >= maxGroups {
 			key = kind
-			p.Cause, p.Remedy = "the causes differ", "see each cause with belfry why JOB"
+			p.Cause, p.Remedy = "the causes differ", Advise("see each cause ", withWhyOfEach())
 			p.Runbook = ""
 		}
 		if _, known := index[key]; !known {
@@ -84,12 +86,9 @@ func (g *Group) add(p *Problem) {
 	if p.Description != g.Description {
 		g.Description = ""
 	}
-	likewise := "; do the same for the others"
-	if p.Kind.Area() == AreaJobs {
-		likewise = "; for each other job, belfry why JOB shows its remedy"
-	}
-	if p.Remedy != g.Remedy && !strings.HasSuffix(g.Remedy, likewise) {
-		g.Remedy += likewise
+	if !g.remediesDiffer && p.Remedy.String() != g.Remedy.String() {
+		g.remediesDiffer = true
+		g.Remedy = Advise(g.Remedy, "; ", remedyForOthers(p.Kind))
 	}
 	if p.Subject != "" {
 		g.Subjects = append(g.Subjects, p.Subject)
@@ -99,6 +98,13 @@ func (g *Group) add(p *Problem) {
 	g.AtLeast = g.AtLeast || p.AtLeast
 	g.Since = earlier(g.Since, p.Since)
 	g.Next = earlier(g.Next, p.Next)
+}
+
+func remedyForOthers(kind Kind) Remedy {
+	if kind.Area() == AreaJobs {
+		return Advise("for each other job, ", whyOfEach(), " shows its remedy")
+	}
+	return Advise("do the same for the others")
 }
 
 // Title returns a headline such as "backup is overdue" or "3 pods are full".

@@ -71,7 +71,7 @@ func (x *Judge) JobProblems(j *core.JobStatus) []Problem {
 func unreadable(j *core.JobStatus) *Problem {
 	return &Problem{
 		Kind: JobUnreadable, Severity: Severe, Cause: j.Problem,
-		Remedy: "fix the cause on the machines that report it, replace the definition, or run belfry job delete " + explain.ShellQuote(j.ID),
+		Remedy: Advise("fix the cause on the machines that report it, replace the definition, or ", deleteJob(j.ID)),
 	}
 }
 
@@ -102,7 +102,7 @@ func (x *Judge) delay(j *core.JobStatus) *Problem {
 	return &Problem{
 		Kind: JobOverdue, Severity: severeIf(!x.onlyLate(j)), Since: j.Due(j.Next),
 		Cause:  "a suitable pod is running, but no pod has claimed the trigger",
-		Remedy: "start another pod, or raise --concurrency or --reserved-workers; if workers are free, check the pods' logs",
+		Remedy: Advise("start another pod, or raise --concurrency or --reserved-workers; if workers are free, check the pods' logs"),
 	}
 }
 
@@ -118,11 +118,11 @@ func (x *Judge) unservedProblem(job *core.Job) *Problem {
 func (x *Judge) backpressure(j *core.JobStatus, limit string) *Problem {
 	p := &Problem{
 		Kind: JobBackpressure, Severity: severeIf(x.isOverdue(j)), Cause: "the job is waiting " + limit,
-		Remedy: "wait for the job's runs to end, or cancel them with belfry job cancel " + explain.ShellQuote(j.ID) + " --all",
+		Remedy: Advise("wait for the job's runs to end, or cancel them ", withCancelAll(j.ID)),
 	}
 	if explain.BlockedByDownstream(j) {
 		p.Since = j.Downstream.Since
-		p.Remedy = "wait for the downstream jobs to catch up, or check them with belfry why JOB"
+		p.Remedy = Advise("wait for the downstream jobs to catch up, or check them ", withWhyOfEach())
 		for id := range j.Downstream.Runs {
 			p.CausedBy = max(p.CausedBy, id)
 		}
@@ -146,10 +146,9 @@ func (x *Judge) onlyLate(j *core.JobStatus) bool {
 // silence checks the job's success-within label. The argument others holds the job's problems that
 // would explain a missing success.
 func (x *Judge) silence(j *core.JobStatus, others []Problem) *Problem {
-	id := explain.ShellQuote(j.ID)
 	limit, err := SuccessWithin(j.Labels)
 	if err != nil { // otherwise the job would go unmonitored without anyone noticing
-		remedy := "correct the label, for example with belfry job update " + id + " --label " + core.LabelSuccessWithin + "=25h"
+		remedy := Advise("correct the label, for example ", withLabel(j.ID, core.LabelSuccessWithin+"=25h"))
 		return &Problem{Kind: JobSilent, Severity: Severe, Cause: err.Error(), Remedy: remedy}
 	}
 	if limit == 0 || j.Finished || j.SuccessTimer.IsZero() || x.timeSince(j.SuccessTimer, &j.Job) <= limit {
@@ -160,7 +159,7 @@ func (x *Judge) silence(j *core.JobStatus, others []Problem) *Problem {
 	p := &Problem{
 		Kind: JobSilent, Severity: Severe, Since: j.SuccessTimer,
 		Cause:  fmt.Sprintf("no successful run since %s; expected one within %s", since, timetext.Short(limit)),
-		Remedy: "check the job's schedule, and run belfry job run " + id,
+		Remedy: Advise("check the job's schedule, and ", runJob(j.ID)),
 	}
 	if len(others) > 0 {
 		p.CausedBy = cmp.Or(others[0].CausedBy, j.ID)
@@ -197,7 +196,7 @@ func skipping(j *core.JobStatus) *Problem {
 	return &Problem{
 		Kind: JobSkipping, Severity: Notice,
 		Cause:  fmt.Sprintf("%d of the last %d fire times were skipped because the previous run had not finished", skipped, all),
-		Remedy: "schedule the job less often, or allow its runs to overlap",
+		Remedy: Advise("schedule the job less often, or allow its runs to overlap"),
 	}
 }
 
@@ -207,7 +206,7 @@ func removed(j *core.JobStatus) *Problem {
 	}
 	return &Problem{
 		Kind: JobRemoved, Severity: Notice, Since: j.Source.Left, Cause: "still scheduled after removal from the job file",
-		Remedy: "import the file with --prune, or run belfry job delete " + explain.ShellQuote(j.ID),
+		Remedy: Advise("import the file with --prune, or ", deleteJob(j.ID)),
 	}
 }
 
@@ -217,6 +216,6 @@ func miscounted(j *core.JobStatus) *Problem {
 	}
 	return &Problem{
 		Kind: JobMiscounted, Severity: Severe, Cause: "the outcome counts do not add up to the number of fire times",
-		Remedy: "report this bug with the job's status; the job cannot run, so export it, and add it again after belfry job delete " + explain.ShellQuote(j.ID),
+		Remedy: Advise("report this bug with the job's status; the job cannot run, so export it, and add it again ", afterJobDelete(j.ID)),
 	}
 }

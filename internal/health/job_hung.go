@@ -51,12 +51,8 @@ func (x *Judge) replacedRuns(j *core.JobStatus) *Problem {
 	return &Problem{
 		Kind: JobHung, Severity: severeIf(j.Counts.Succeeded > 0), Since: since,
 		Cause:  "the latest runs were all replaced or cancelled before they succeeded",
-		Remedy: "find out where they hang or fail with belfry job logs " + explain.ShellQuote(j.ID) + ", or schedule the job less often",
+		Remedy: Advise("find out where they hang or fail ", withJobLogs(j.ID), ", or schedule the job less often"),
 	}
-}
-
-func cancelCommand(j *core.JobStatus, r *core.RunStatus) string {
-	return "belfry job cancel " + explain.ShellQuote(j.ID) + " --run " + explain.Instant(r.Fire)
 }
 
 // RunProblem returns a problem if a run of j takes unusually long, and otherwise nil.
@@ -81,7 +77,7 @@ func (x *Judge) RunProblem(j *core.JobStatus, r *core.RunStatus) *Problem {
 	}
 	return &Problem{
 		Kind: JobHung, Severity: severeIf(blocks), Since: r.Claimed, Cause: cause,
-		Remedy: "give the job a timeout, and end this run with " + cancelCommand(j, r),
+		Remedy: Advise("give the job a timeout, and end this run ", withCancelRun(j.ID, r.Fire)),
 	}
 }
 

@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,14 +9,14 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// fixError returns the start of a remedy that continues with a verb.
-func fixError(id string) string {
-	return "correct the error that belfry why " + explain.ShellQuote(id) + " shows, and then "
+// fixError returns the remedy for a failed job or task. The argument then must begin with a verb.
+func fixError(id string, then Remedy) Remedy {
+	return Advise("correct ", errorOf(id), ", and then ", then)
 }
 
 // rerunAdvice says how to make up for the failures of a job. A manual run counts for the present, so
 // only a backfill is sure to fall into the time window of a join downstream.
-func rerunAdvice(j *core.JobStatus) string {
+func rerunAdvice(j *core.JobStatus) Remedy {
 	if len(j.OnSuccess)+len(j.OnEnd) == 0 {
 		return manualRunAdvice(j)
 	}
@@ -33,15 +32,15 @@ func rerunAdvice(j *core.JobStatus) string {
 	return manualRunAdvice(j)
 }
 
-func manualRunAdvice(j *core.JobStatus) string {
-	run := "run belfry job run " + explain.ShellQuote(j.ID)
+func manualRunAdvice(j *core.JobStatus) Remedy {
+	run := runJob(j.ID)
 	switch {
 	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Cause == core.CauseManual }):
-		return "wait for the run that is already in progress"
+		return Advise("wait for the run that is already in progress")
 	case len(j.Params) > 0:
-		return run + " with the intended parameter values"
+		return Advise(run, " with the intended parameter values")
 	case j.Schedule == core.Manual():
-		return "backfill any scheduled jobs upstream if you need the original time; for the present time, " + run
+		return Advise("backfill any scheduled jobs upstream if you need the original time; for the present time, ", run)
 	}
 	return run
 }
@@ -78,14 +77,13 @@ func timeOf(j *core.JobStatus, o *core.Outcome) time.Time {
 
 // backfillAdvice names no command while a backfill of those times is in progress, because a second
 // one would run them, and the jobs downstream, again.
-func backfillAdvice(j *core.JobStatus, times fireRange) string {
+func backfillAdvice(j *core.JobStatus, times fireRange) Remedy {
 	queued := func(f core.Fill) bool { return !f.Next.After(times.last) && f.To.After(times.first) }
 	live := func(r core.RunStatus) bool {
 		return r.Cause == core.CauseBackfill && !r.Nominal.Before(times.first) && !r.Nominal.After(times.last)
 	}
 	if slices.ContainsFunc(j.Fills, queued) || slices.ContainsFunc(j.Pending, live) {
-		return "wait for the backfill that is already in progress"
+		return Advise("wait for the backfill that is already in progress")
 	}
-	return fmt.Sprintf("run belfry job backfill %s --from %s --to %s --yes",
-		explain.ShellQuote(j.ID), explain.Instant(times.first), explain.Instant(times.last.Add(time.Millisecond)))
+	return backfillJob(j.ID, times)
 }

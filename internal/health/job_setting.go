@@ -7,7 +7,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/timetext"
-	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // riskySetting returns the problem of a valid definition that may not work as intended, or nil.
@@ -32,7 +31,7 @@ func (x *Judge) missingGroupRate(j *core.JobStatus) *Problem {
 	return &Problem{
 		Kind: JobSetting, Severity: Notice,
 		Cause:  fmt.Sprintf("the job has no group_rate, so its starts do not count towards the rate that %s sets for the group %s", other.ID, j.Group),
-		Remedy: fmt.Sprintf("give it the same rate with belfry job update %s --group-rate %s", explain.ShellQuote(j.ID), other.GroupRate),
+		Remedy: Advise("give it the same rate ", withSetting(j.ID, "--group-rate", other.GroupRate.String())),
 	}
 }
 
@@ -62,7 +61,7 @@ func shortMisfireLimit(j *core.JobStatus) *Problem {
 	return &Problem{
 		Kind: JobSetting, Severity: Notice,
 		Cause:  fmt.Sprintf("misfire.until is %s, but a run can start up to %s late without counting as missed", until, timetext.Short(threshold)),
-		Remedy: "lower misfire.after with belfry job update " + explain.ShellQuote(j.ID) + " --misfire-after " + until,
+		Remedy: Advise("lower misfire.after ", withSetting(j.ID, "--misfire-after", until)),
 	}
 }
 
@@ -75,6 +74,6 @@ func (x *Judge) joinWithoutWindow(j *core.JobStatus) *Problem {
 	return &Problem{
 		Kind: JobSetting, Severity: Notice,
 		Cause:  "the join can pair the wrong runs, because " + missing.Cause,
-		Remedy: missing.Remedy + ", with belfry job update " + explain.ShellQuote(j.ID) + " --requires-within DURATION",
+		Remedy: Advise(missing.Remedy, ", ", withTimeWindow(j.ID)),
 	}
 }

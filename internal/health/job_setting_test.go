@@ -38,7 +38,7 @@ func TestJoinWithoutAWindowIsANotice(t *testing.T) {
 				continue
 			}
 			reported = true
-			if p.Severity != Notice || !strings.Contains(p.Cause, "one failure of a or b") || !strings.Contains(p.Remedy, "belfry job update report --requires-within") {
+			if p.Severity != Notice || !strings.Contains(p.Cause, "one failure of a or b") || !strings.Contains(p.Remedy.String(), "belfry job update report --requires-within") {
 				t.Errorf("%s: got %+v", name, p)
 			}
 		}

@@ -43,6 +43,8 @@ type Health struct {
 	AtLeast bool      `json:"at_least,omitzero"`    // there may have been more failures than Times, and before Since
 	Usually int64     `json:"usually_ms,omitempty"` // median duration of successful runs, in milliseconds
 
+	RemedyParts []RemedyPart `json:"remedy_parts,omitempty"` // see [Remedy.Parts]
+
 	Period time.Duration `json:"-"` // interval between the next two fire times, or after completion; 0 if there is none
 }
 
@@ -79,7 +81,7 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 	if held := Held(x.Pods, &j.Job, x.Now); held.Exists() && x.waitsToStart(j) {
 		l.State = StateHeld
 		l.Problem = held.Cause
-		l.Remedy = held.Remedy
+		l.setRemedy(held.Remedy)
 	}
 	return l
 }
@@ -87,10 +89,12 @@ func (x *Judge) Health(j *core.JobStatus) Health {
 // showing returns a copy of l with a state, and with the details of the problem behind that state.
 func (l *Health) showing(state string, p *Problem) Health {
 	return Health{
-		State: state, Problem: p.Cause, Remedy: p.Remedy, Since: p.Since, Times: p.Times, AtLeast: p.AtLeast,
-		Usually: l.Usually, Period: l.Period,
+		State: state, Problem: p.Cause, Since: p.Since, Times: p.Times, AtLeast: p.AtLeast,
+		Remedy: p.Remedy.String(), RemedyParts: p.Remedy.Parts(), Usually: l.Usually, Period: l.Period,
 	}
 }
+
+func (l *Health) setRemedy(r Remedy) { l.Remedy, l.RemedyParts = r.String(), r.Parts() }
 
 // period returns the value of [Health.Period].
 func (x *Judge) period(j *core.JobStatus) time.Duration {
@@ -121,7 +125,7 @@ func (x *Judge) activity(j *core.JobStatus, l *Health) {
 			l.State = StateStuck
 			l.Since = r.Claimed
 			l.Problem = "the job is running on " + r.Pod + ", which has stopped sending heartbeats"
-			l.Remedy = "wait for that pod's session to expire; the job's recover policy then applies"
+			l.setRemedy(Advise("wait for that pod's session to expire; the job's recover policy then applies"))
 			return
 		}
 	}

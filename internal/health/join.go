@@ -2,7 +2,6 @@ package health
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -13,7 +12,7 @@ import (
 type JoinWait struct {
 	Blocked bool   // the wait needs attention
 	Problem string // the missing jobs and their states, starting with those that need attention
-	Remedy  string // empty unless Blocked is true
+	Remedy  Remedy // empty unless Blocked is true
 
 	// Unsettled is true if a wait that is not blocked may soon be blocked again. A notifier should
 	// not report a recovery yet.
@@ -41,7 +40,7 @@ func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	}
 	if w.isLastRound(j) {
 		for i := range w.Missing {
-			w.Missing[i].remedy = ""
+			w.Missing[i].remedy = Remedy{}
 		}
 	}
 	w.summarize(x.windowObstacle(j))
@@ -57,29 +56,32 @@ func (w *JoinWait) isLastRound(j *core.JobStatus) bool {
 
 // summarize sets Blocked, Problem and Remedy.
 func (w *JoinWait) summarize(window Obstacle) {
-	var blocking, others, remedies []string
+	var blocking, others []string
 	for _, m := range w.Missing {
 		text := m.ID
 		if !m.unknown {
 			text += " (" + m.State + ")"
 		}
-		if m.remedy == "" {
+		if !m.remedy.Exists() {
 			others = append(others, text)
 			continue
 		}
 		blocking = append(blocking, text)
-		remedies = append(remedies, m.remedy)
+		if w.Remedy.Exists() {
+			w.Remedy = Advise(w.Remedy, "; ", m.remedy)
+		} else {
+			w.Remedy = m.remedy
+		}
 		if m.failing {
 			w.causedBy = m.ID
 		}
 	}
 
 	w.Problem = "waiting for " + explain.ListWords(slices.Concat(blocking, others))
-	w.Remedy = strings.Join(remedies, "; ")
-	if w.Remedy == "" && window.Exists() {
+	if !w.Remedy.Exists() && window.Exists() {
 		w.Problem, w.Remedy = window.Cause, window.Remedy
 	}
-	w.Blocked = w.Remedy != ""
+	w.Blocked = w.Remedy.Exists()
 }
 
 // applyJoin adds the wait of a join to the health of a job that is neither stalled nor failing.
@@ -90,7 +92,7 @@ func (x *Judge) applyJoin(j *core.JobStatus, l *Health) {
 	case w.Blocked:
 		l.State = StateBlocked
 		l.Problem = w.Problem
-		l.Remedy = w.Remedy
+		l.setRemedy(w.Remedy)
 		l.Since = time.Time{}
 	case l.State == StateWaiting && l.Problem == "":
 		l.Problem = w.Problem

@@ -2,16 +2,14 @@ package health
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A BrokenLink explains why the successes of a required job cannot reach a join.
 type BrokenLink struct {
 	State  string // completes a sentence that starts with the ID of the required job
-	Remedy string
+	Remedy Remedy
 }
 
 // Delivers reports whether the successes of upstream are delivered to the job with the given ID.
@@ -32,7 +30,7 @@ func (r KnownJobs) BrokenLink(join, id string) *BrokenLink {
 	case !known:
 		return nil
 	case r.Absent(id):
-		remedy := "create " + id + " with --on-success " + explain.ShellQuote(join) + ", or remove it from requires"
+		remedy := Advise("create ", id, " ", withSuccessLinkTo(join), ", or remove it from requires")
 		return &BrokenLink{State: "does not exist", Remedy: remedy}
 	case upstream.Problem == "" && !Delivers(&upstream.Job, join):
 		return &BrokenLink{State: "has no on_success link to " + join, Remedy: linkRemedy(upstream, join)}
@@ -40,15 +38,10 @@ func (r KnownJobs) BrokenLink(join, id string) *BrokenLink {
 	return nil
 }
 
-// linkRemedy explains how to add a job to the on_success list of upstream. The command repeats the
-// existing links, because the flag replaces the list.
-func linkRemedy(upstream *core.JobStatus, id string) string {
+// linkRemedy explains how to add a job to the on_success list of upstream.
+func linkRemedy(upstream *core.JobStatus, id string) Remedy {
 	if source := upstream.Source; source != nil && source.Left.IsZero() {
-		return "add " + id + " to on_success of " + upstream.ID + " in " + source.Name
+		return Advise("add ", id, " to on_success of ", upstream.ID, " in ", source.Name)
 	}
-	words := []string{"run belfry job update", explain.ShellQuote(upstream.ID)}
-	for _, link := range slices.Concat(upstream.OnSuccess, []string{id}) {
-		words = append(words, "--on-success", explain.ShellQuote(link))
-	}
-	return strings.Join(words, " ")
+	return addSuccessLink(&upstream.Job, id)
 }

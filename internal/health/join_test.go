@@ -173,7 +173,7 @@ func TestWindowBlocksOnlyAfterALostRun(t *testing.T) {
 			"a": {Job: core.Job{ID: "a", Schedule: core.Cron("0 2 * * *", "UTC"), OnSuccess: []string{"report"}}},
 			"b": {Job: core.Job{ID: "b", Schedule: core.Cron(c.cron, "UTC"), OnSuccess: []string{"report"}}, Recent: c.b},
 		}}
-		if w := judge.Join(join); w.Blocked != (c.remedy != "") || !strings.HasSuffix(w.Remedy, c.remedy) {
+		if w := judge.Join(join); w.Blocked != (c.remedy != "") || !strings.HasSuffix(w.Remedy.String(), c.remedy) {
 			t.Errorf("%s: got %+v", name, w)
 		}
 	}

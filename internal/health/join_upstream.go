@@ -13,7 +13,7 @@ import (
 type MissingJob struct {
 	ID     string
 	State  string // why the success is missing; never contains the job's errors or output
-	remedy string // empty unless the job blocks the join
+	remedy Remedy // empty unless the job blocks the join
 
 	active   bool // a run or a delivery is in progress
 	failing  bool
@@ -49,18 +49,18 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) MissingJob {
 		if until := upstream.Paused.Until; !until.IsZero() {
 			m.State += " until " + explain.UTC(until)
 		}
-		m.remedy = "run belfry job resume " + explain.ShellQuote(id)
+		m.remedy = ResumeJob(id)
 	case upstream.Finished && !m.active:
 		m.State = "finished, with no fire times left"
-		m.remedy = "give " + id + " a new schedule, run it manually, or remove it from requires"
+		m.remedy = Advise("give ", id, " a new schedule, run it manually, or remove it from requires")
 		m.finished = true
 	case cycle != nil:
 		m.State = "in a cycle of joins: it requires " + strings.Join(cycle[1:], ", which requires ")
-		m.remedy = "remove " + id + " from requires, or link a job outside the cycle to " + join.ID + " with --on-success"
+		m.remedy = Advise("remove ", id, " from requires, or link a job outside the cycle to ", join.ID, " ", withSuccessLink())
 	case failing:
 		m.State = "failing, " + x.nextChance(upstream)
 		if len(join.Join.Succeeded) > 0 {
-			m.remedy = fixError(id) + rerunAdvice(upstream)
+			m.remedy = fixError(id, rerunAdvice(upstream))
 			m.failing = true
 		}
 	case m.active:

@@ -44,7 +44,7 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 	if len(join.Join.Succeeded) > 0 && x.schedulesNeverMeet(join) {
 		return Obstacle{
 			Cause:  "the schedules of " + explain.ListWords(join.Requires) + " do not fire within " + window + " of each other",
-			Remedy: "change one of the schedules, or raise requires_within of " + join.ID,
+			Remedy: Advise("change one of the schedules, or raise requires_within of ", join.ID),
 		}
 	}
 	return Obstacle{}

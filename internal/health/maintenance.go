@@ -26,7 +26,7 @@ func Held(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 	if !held {
 		return Obstacle{}
 	}
-	return Obstacle{Cause: "a maintenance hold covers the queue " + queue, Remedy: "see belfry maintenance status"}
+	return Obstacle{Cause: "a maintenance hold covers the queue " + queue, Remedy: Advise("see ", maintenanceStatus())}
 }
 
 // OnHold reports whether a hold stops the job. Unlike [Held], it does not need a live pod.
@@ -67,10 +67,7 @@ func (c *Cluster) maintenanceProblems() (found []Problem) {
 	}
 	for i := range m.Holds {
 		h := &m.Holds[i]
-		remedy := "end the hold with belfry maintenance resume"
-		if h.Queue != "" {
-			remedy += " --queue " + explain.ShellQuote(h.Queue)
-		}
+		remedy := Advise("end the hold ", withHoldEnd(h.Queue))
 		found = append(found, Problem{Kind: Hold, Subject: "maintenance", Severity: Notice, Since: h.Since, Cause: explain.HoldText(h), Remedy: remedy})
 	}
 	return append(found, outdatedPods(m, c.Pods)...)
@@ -85,13 +82,13 @@ func outdatedPods(m *core.Maintenance, pods []core.Pod) (found []Problem) {
 		held := slices.ContainsFunc(m.Holds, func(h core.Hold) bool { return slices.ContainsFunc(p.Queues, h.Covers) })
 		if p.Outdated && (held || slices.ContainsFunc(m.Cordons, func(c core.Cordon) bool { return c.Pod == p.Name })) {
 			cause := fmt.Sprintf("pod %s (version %s, queues %s) is too old to obey maintenance and still starts runs", p.Name, version, strings.Join(p.Queues, ","))
-			found = append(found, podProblem(PodOutdated, Severe, p, cause, "stop or upgrade it"))
+			found = append(found, podProblem(PodOutdated, Severe, p, cause, Advise("stop or upgrade it")))
 		}
 
 		lenient := slices.ContainsFunc(m.Holds, func(h core.Hold) bool { return !h.Strict && slices.ContainsFunc(p.Queues, h.Covers) })
 		if lenient && !p.Outdated && !p.Monitors {
 			cause := fmt.Sprintf("pod %s (version %s) is too old to run notifications and the heartbeat job during a hold", p.Name, version)
-			found = append(found, podProblem(PodOutdated, Severe, p, cause, "upgrade it"))
+			found = append(found, podProblem(PodOutdated, Severe, p, cause, Advise("upgrade it")))
 		}
 	}
 	return found
@@ -102,7 +99,7 @@ func MaintenanceWarnings(m *core.Maintenance, pods []core.Pod) []string {
 	outdated := append(outdatedPods(m, pods), podsIgnoring(m.Overrides, pods)...)
 	warnings := make([]string, len(outdated))
 	for i := range outdated {
-		warnings[i] = outdated[i].Cause + "; " + outdated[i].Remedy
+		warnings[i] = outdated[i].Cause + "; " + outdated[i].Remedy.String()
 	}
 	return warnings
 }

@@ -28,13 +28,13 @@ func Migration(m *core.Migration, now time.Time) Problem {
 	case core.MigrationStandby:
 		p.Severity = Severe
 		p.Cause = "the backend is on standby, so its jobs do not run"
-		p.Remedy = "run belfry migrate or belfry restore; to use the backend without either, run belfry migrate --abandon"
+		p.Remedy = Advise("run belfry migrate or belfry restore; to use the backend without either, run belfry migrate --abandon")
 		return p
 	case core.MigrationSource:
 		if !m.Finished.IsZero() {
 			p.Severity = Severe
 			p.Cause = "the jobs have moved to " + peer
-			p.Remedy = movedRemedy
+			p.Remedy = Advise(movedRemedy)
 			return p
 		}
 		p.Cause = "the jobs are moving to " + peer
@@ -45,17 +45,17 @@ func Migration(m *core.Migration, now time.Time) Problem {
 		p.Cause = "the jobs are arriving from " + peer
 	}
 	p.Cause += "; " + explain.MigrationProgress(m)
-	p.Remedy = "if " + command + " is not running, run it again with the arguments that it had last; until then, some jobs may not run"
+	p.Remedy = Advise("if ", command, " is not running, run it again with the arguments that it had last; until then, some jobs may not run")
 	if silent := now.Sub(m.Updated); silent > migrationStalled {
 		p.Severity = Severe
 		p.Cause += fmt.Sprintf("; the command has reported no progress for %v", silent.Round(time.Second))
 		if mayBeEvacuated(m) {
-			p.Remedy += "; but if this backend filled up and the move back to " + peer + " has finished, " + evacuatedRemedy
+			p.Remedy = Advise(p.Remedy, "; but if this backend filled up and the move back to ", peer, " has finished, ", evacuatedRemedy)
 		}
 	} else if m.Silent {
 		p.Severity = Severe
 		p.Cause += "; " + explain.SilentSource
-		p.Remedy = explain.SilentSourceRemedy
+		p.Remedy = Advise(explain.SilentSourceRemedy)
 	}
 	return p
 }

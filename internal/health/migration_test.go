@@ -17,7 +17,7 @@ func TestOnlyTheNewBackendMayBeEmptiedAfterAMoveBack(t *testing.T) {
 		{Role: core.MigrationTarget, Reverses: true}: false,
 		{Role: core.MigrationRestore}:                false,
 	} {
-		if p := Migration(m, m.Updated.Add(time.Minute)); strings.Contains(p.Remedy, "empty this one") != want {
+		if p := Migration(m, m.Updated.Add(time.Minute)); strings.Contains(p.Remedy.String(), "empty this one") != want {
 			t.Errorf("%+v: the remedy is %q", m, p.Remedy)
 		}
 	}

@@ -38,7 +38,7 @@ func (x *Judge) GroupHeld(job *core.Job) Obstacle {
 }
 
 func explainGroupHold(hold *core.Override) Obstacle {
-	return Obstacle{Cause: explain.OverrideText(hold), Remedy: "release it with belfry groups clear " + explain.ShellQuote(hold.Group) + " --hold"}
+	return Obstacle{Cause: explain.OverrideText(hold), Remedy: Advise("release it ", withGroupRelease(hold.Group))}
 }
 
 // overrideProblems reports the groups on hold, and the pods that ignore an override.
@@ -57,7 +57,7 @@ func podsIgnoring(overrides []core.Override, pods []core.Pod) (found []Problem) 
 		p := &pods[i]
 		if slices.ContainsFunc(overrides, func(o core.Override) bool { return p.Ignores(&o) }) {
 			cause := fmt.Sprintf("pod %s (version %s) is too old to obey the overrides of groups and queues", p.Name, cmp.Or(p.Version, "unknown"))
-			found = append(found, podProblem(PodOutdated, Severe, p, cause, "stop or upgrade it"))
+			found = append(found, podProblem(PodOutdated, Severe, p, cause, Advise("stop or upgrade it")))
 		}
 	}
 	return found

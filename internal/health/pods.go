@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // Silence is how long a pod may go without a heartbeat before it is reported as silent. Pods send a
@@ -46,14 +45,14 @@ func PodOf(pods []core.Pod, session string) *core.Pod {
 	return nil
 }
 
-func podProblem(kind Kind, severity Severity, pod *core.Pod, cause, remedy string) Problem {
+func podProblem(kind Kind, severity Severity, pod *core.Pod, cause string, remedy Remedy) Problem {
 	return Problem{Kind: kind, Severity: severity, Subject: pod.Name, Pod: pod, Cause: cause, Remedy: remedy}
 }
 
 func (c *Cluster) podProblems() (found []Problem) {
 	for i := range c.Pods {
 		p := &c.Pods[i]
-		add := func(kind Kind, severity Severity, cause, remedy string) {
+		add := func(kind Kind, severity Severity, cause string, remedy Remedy) {
 			found = append(found, podProblem(kind, severity, p, cause, remedy))
 		}
 		switch {
@@ -61,23 +60,23 @@ func (c *Cluster) podProblems() (found []Problem) {
 			found = append(found, c.silentPod(p))
 			continue
 		case p.Draining:
-			add(PodDraining, Notice, "it is draining: it hands its jobs over to the other pods", "wait for its runs to end, after which it exits")
+			add(PodDraining, Notice, "it is draining: it hands its jobs over to the other pods", Advise("wait for its runs to end, after which it exits"))
 		case p.Cordoned:
 			add(PodCordoned, Notice, "it is cordoned"+c.cordonReason(p)+", so it starts no runs",
-				"once the pod is fit to work again, run belfry maintenance uncordon "+explain.ShellQuote(p.Name))
+				Advise("once the pod is fit to work again, ", uncordonPod(p.Name)))
 		case p.Running >= p.Slots:
-			add(PodFull, Notice, fmt.Sprintf("all %d workers are busy", p.Slots), "start another pod, or increase --concurrency")
+			add(PodFull, Notice, fmt.Sprintf("all %d workers are busy", p.Slots), Advise("start another pod, or increase --concurrency"))
 		}
 
 		if p.Stuck > 0 {
 			add(PodStuck, Severe, "stuck handlers ignore their cancellation and hold "+plural(p.Stuck, "worker")+", so their jobs may be waiting",
-				"search the pod's log for event=stuck, which has the job and the stack trace, and then restart the pod")
+				Advise("search the pod's log for event=stuck, which has the job and the stack trace, and then restart the pod"))
 		}
 		if suspects := suspectProblem(p); suspects != nil {
 			found = append(found, *suspects)
 		}
 		for _, text := range p.Problems {
-			add(PodConfig, Severe, text, "correct the cause, which the pod's log names")
+			add(PodConfig, Severe, text, Advise("correct the cause, which the pod's log names"))
 		}
 	}
 	return slices.Concat(found, c.clockProblems(), c.withEjectedPods(c.failingPods()))
@@ -95,7 +94,7 @@ func (c *Cluster) cordonReason(pod *core.Pod) string {
 // silentPod is severe if the pod had runs, because those are stuck until its session expires.
 func (c *Cluster) silentPod(pod *core.Pod) Problem {
 	p := podProblem(PodSilent, Notice, pod, "it has been "+PodState(pod, c.Now)+": it has crashed, is stalled, or cannot reach the backend",
-		"check the pod's log; when its session expires, the other pods remove it and recover its runs")
+		Advise("check the pod's log; when its session expires, the other pods remove it and recover its runs"))
 	p.Since = pod.Beat
 	for i := range c.Jobs {
 		if slices.ContainsFunc(c.Jobs[i].Pending, func(r core.RunStatus) bool { return r.Session == pod.Session }) {

@@ -31,9 +31,8 @@ type Problem struct {
 	Since    time.Time // zero if unknown
 	Cause    string
 
-	// Remedy ends with the belfry command that solves the problem, if there is one. The dashboard
-	// replaces the commands that web/dashboard/advice.js lists with links.
-	Remedy string
+	// Remedy ends with the action that solves the problem, if there is one.
+	Remedy Remedy
 
 	// Description and Runbook come from the job's definition, in AreaJobs.
 	Description string

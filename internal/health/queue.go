@@ -1,9 +1,6 @@
 package health
 
-import (
-	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
-)
+import "github.com/belfry-io/belfry/core"
 
 // A QueueReport is a queue's status with the conclusions that the API and "belfry queues" show.
 type QueueReport struct {
@@ -32,21 +29,26 @@ type QueueProblem struct {
 	Tasks   int    `json:"tasks"`
 	Problem string `json:"problem"`
 	Remedy  string `json:"remedy"`
+
+	RemedyParts []RemedyPart `json:"remedy_parts,omitempty"` // see [Remedy.Parts]
+}
+
+func queueProblem(handler string, tasks int, missing Obstacle) QueueProblem {
+	return QueueProblem{Handler: handler, Tasks: tasks, Problem: missing.Cause, Remedy: missing.Remedy.String(), RemedyParts: missing.Remedy.Parts()}
 }
 
 // queueProblems returns the reasons why no pod can start some due tasks of the queue.
 func queueProblems(q *core.QueueStatus) []QueueProblem {
 	problems := []QueueProblem{}
 	if due := q.Ready + q.Waiting; q.Pods == 0 && due > 0 && !q.Held {
-		missing := missingQueue(q.Name)
-		return append(problems, QueueProblem{Tasks: due, Problem: missing.Cause, Remedy: missing.Remedy})
+		return append(problems, queueProblem("", due, missingQueue(q.Name)))
 	}
 	for _, u := range unservedIn(q) {
 		missing := missingTaskHandler(q.Name, u.Handler)
 		if u.Feature != "" {
 			missing = missingFeature(q.Name, u.Handler, u.Feature)
 		}
-		problems = append(problems, QueueProblem{Handler: u.Handler, Tasks: u.Tasks, Problem: missing.Cause, Remedy: missing.Remedy})
+		problems = append(problems, queueProblem(u.Handler, u.Tasks, missing))
 	}
 	return problems
 }
@@ -62,12 +64,15 @@ func unservedIn(q *core.QueueStatus) []core.UnservedTasks {
 // Obstacles describes the queue's part in the problems of the kinds [TasksUnserved] and [PodStuck].
 func (q *QueueReport) Obstacles() (found []Obstacle) {
 	for _, p := range q.Problems {
-		found = append(found, Obstacle{Cause: p.Problem + ", so " + plural(p.Tasks, "due task") + " cannot start", Remedy: p.Remedy})
+		found = append(found, Obstacle{
+			Cause:  p.Problem + ", so " + plural(p.Tasks, "due task") + " cannot start",
+			Remedy: action(p.Remedy, p.RemedyParts...),
+		})
 	}
 	if q.Stuck > 0 {
 		found = append(found, Obstacle{
 			Cause:  "tasks of the queue " + q.Name + " ignore their cancellation and still hold " + plural(q.Stuck, "worker"),
-			Remedy: "run belfry doctor, which names the pods",
+			Remedy: Advise("run belfry doctor, which names the pods"),
 		})
 	}
 	return found
@@ -75,11 +80,6 @@ func (q *QueueReport) Obstacles() (found []Obstacle) {
 
 func missingTaskHandler(queue, handler string) Obstacle {
 	missing := missingHandler(queue, handler)
-	missing.Remedy += " (after a rename, register the old name too), or cancel the tasks with belfry task cancel " + taskFlags(queue, handler)
+	missing.Remedy = Advise(missing.Remedy, " (after a rename, register the old name too), or cancel the tasks ", withCancelTasks(queue, handler))
 	return missing
-}
-
-// taskFlags returns the flags that select the tasks of one handler in one queue.
-func taskFlags(queue, handler string) string {
-	return "--queue " + explain.ShellQuote(queue) + " --handler " + explain.ShellQuote(handler)
 }

@@ -10,20 +10,6 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// An Obstacle is a reason why work cannot start. The zero value means that there is none.
-type Obstacle struct{ Cause, Remedy string }
-
-// Exists reports whether o is not the zero value.
-func (o Obstacle) Exists() bool { return o.Cause != "" }
-
-// String joins the cause and the remedy. It returns "" for the zero value.
-func (o Obstacle) String() string {
-	if !o.Exists() {
-		return ""
-	}
-	return o.Cause + "; " + o.Remedy
-}
-
 // AblePods returns the live pods that can run the job.
 func AblePods(pods []core.Pod, job *core.Job, now time.Time) (able []*core.Pod) {
 	for i := range pods {
@@ -36,13 +22,16 @@ func AblePods(pods []core.Pod, job *core.Job, now time.Time) (able []*core.Pod) 
 
 // UnservedJob explains why no live pod has the job's queue, handler, features and labels.
 func UnservedJob(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
-	missing := cmp.Or(unserved(pods, queueOf(job), handlerOf(job), now), unsupported(pods, job, now))
+	missing := unserved(pods, queueOf(job), handlerOf(job), now)
+	if !missing.Exists() {
+		missing = unsupported(pods, job, now)
+	}
 	if missing.Exists() || job.EveryPod == "" || len(AblePods(pods, job, now)) > 0 {
 		return missing
 	}
 	return Obstacle{
 		Cause:  "no live pod that serves the job has the labels " + job.EveryPod,
-		Remedy: "start a pod with --label " + strings.NewReplacer(" ", "", ",", " --label ").Replace(job.EveryPod),
+		Remedy: Advise("start a pod with --label ", strings.NewReplacer(" ", "", ",", " --label ").Replace(job.EveryPod)),
 	}
 }
 
@@ -70,16 +59,16 @@ func unsupported(pods []core.Pod, job *core.Job, now time.Time) (found Obstacle)
 func missingFeature(queue, handler, feature string) Obstacle {
 	return Obstacle{
 		Cause:  "the pods that serve the handler " + handler + " on the queue " + queue + " lack the feature " + feature,
-		Remedy: "upgrade belfry on one of those pods",
+		Remedy: Advise("upgrade belfry on one of those pods"),
 	}
 }
 
 func missingQueue(queue string) Obstacle {
-	return Obstacle{Cause: "no live pod serves the queue " + queue, Remedy: "start a pod with --queues " + explain.ShellQuote(queue)}
+	return Obstacle{Cause: "no live pod serves the queue " + queue, Remedy: Advise("start a pod with --queues ", explain.ShellQuote(queue))}
 }
 
 func missingHandler(queue, handler string) Obstacle {
-	return Obstacle{Cause: "no live pod on the queue " + queue + " has the handler " + handler, Remedy: "start a pod that has this handler"}
+	return Obstacle{Cause: "no live pod on the queue " + queue + " has the handler " + handler, Remedy: Advise("start a pod that has this handler")}
 }
 
 // takes reports whether a pod serves the queue and the handler, and is not stopped by a cordon alone.
@@ -104,13 +93,13 @@ func unserved(pods []core.Pod, queue, handler string, now time.Time) Obstacle {
 	const startPod = "start a pod with belfry pod"
 	switch cordoned := find(func(p *core.Pod) bool { return p.Serves(queue, handler) }); {
 	case len(pods) == 0:
-		return Obstacle{Cause: "no pod is running", Remedy: startPod}
+		return Obstacle{Cause: "no pod is running", Remedy: Advise(startPod)}
 	case find(func(*core.Pod) bool { return true }) == nil:
-		return Obstacle{Cause: "no pod is alive: all registered pods have stopped sending heartbeats", Remedy: startPod}
+		return Obstacle{Cause: "no pod is alive: all registered pods have stopped sending heartbeats", Remedy: Advise(startPod)}
 	case cordoned != nil:
 		return Obstacle{
 			Cause:  "every pod on the queue " + queue + " that has the handler " + handler + " is cordoned",
-			Remedy: "start another pod, or run belfry maintenance uncordon " + explain.ShellQuote(cordoned.Name),
+			Remedy: Advise("start another pod, or ", uncordonPod(cordoned.Name)),
 		}
 	case find(func(p *core.Pod) bool { return slices.Contains(p.Queues, queue) }) == nil:
 		return missingQueue(queue)

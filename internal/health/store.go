@@ -80,7 +80,7 @@ func (r *StoreReport) Problems() (found []Problem) {
 		found = append(found, p)
 	}
 	for _, f := range r.Findings {
-		p := Problem{Kind: StoreSetting, Subject: f.Setting, Severity: severeIf(f.Severe), Cause: f.Problem, Remedy: f.Remedy}
+		p := Problem{Kind: StoreSetting, Subject: f.Setting, Severity: severeIf(f.Severe), Cause: f.Problem, Remedy: Advise(f.Remedy)}
 		switch {
 		case f.Topic == core.TopicSpace:
 			p.Kind = StoreSpace
@@ -130,19 +130,19 @@ func Outage(err error) Problem {
 	case errors.Is(err, core.ErrEpoch):
 		p.Kind, p.Subject = StoreRollback, "rollback"
 		p.Cause = "the store was rolled back or emptied, and the pods that noticed have stopped claiming"
-		p.Remedy = "restore newer data if you have any; to resume all pods with the current data, run belfry adopt"
+		p.Remedy = Advise("restore newer data if you have any; to resume all pods with the current data, run belfry adopt")
 	case errors.Is(err, core.ErrMigrated):
 		p.Kind, p.Subject = Migrating, string(Migrating)
-		p.Cause, p.Remedy = "the jobs have moved to another backend", movedRemedy
+		p.Cause, p.Remedy = "the jobs have moved to another backend", Advise(movedRemedy)
 	case errors.Is(err, core.ErrFull):
 		p.Kind = StoreSpace
-		p.Cause, p.Remedy = "the store is full", "free space in the store, or raise its quota"
+		p.Cause, p.Remedy = "the store is full", Advise("free space in the store, or raise its quota")
 	case errors.Is(err, core.ErrFormat):
-		p.Cause, p.Remedy = "the store has data in a format that this version cannot read", "upgrade belfry"
+		p.Cause, p.Remedy = "the store has data in a format that this version cannot read", Advise("upgrade belfry")
 	case errors.Is(err, core.ErrRefused):
-		p.Cause, p.Remedy = "the store refuses requests", "check the credentials, and the store's permissions and settings"
+		p.Cause, p.Remedy = "the store refuses requests", Advise("check the credentials, and the store's permissions and settings")
 	default:
-		p.Cause, p.Remedy = "the store is not responding", "check the network, and that the store's servers are running and have a quorum"
+		p.Cause, p.Remedy = "the store is not responding", Advise("check the network, and that the store's servers are running and have a quorum")
 	}
 	return p
 }

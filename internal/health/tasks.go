@@ -71,7 +71,7 @@ func (c *Cluster) crashingTasks() (found []Problem) {
 			found = append(found, Problem{
 				Kind: TaskCrashes, Subject: id, Severity: Severe, Since: explain.TaskOutcome(task).Ended, Task: task,
 				Cause:  "every pod that ran " + id + " died, so it is no longer attempted",
-				Remedy: "correct its handler or payload before any retry, or remove it with belfry task delete " + explain.ShellQuote(id),
+				Remedy: Advise("correct its handler or payload before any retry, or remove it ", withTaskDelete(id)),
 			})
 		}
 	}
@@ -101,13 +101,14 @@ const FailedTasksSeverity = Notice
 
 // FailedTasksRemedy returns the remedy for the failed tasks with the handler of the given task, or for
 // all failed tasks if the ID is empty.
-func FailedTasksRemedy(example string) string {
+func FailedTasksRemedy(example string) Remedy {
 	if strings.Contains(example, RunOfInfix) {
-		return fixError(example) + "run belfry task retry " + explain.ShellQuote(example)
+		return fixError(example, retryTask(example))
 	}
-	flags := "--state failed"
-	if handler, _, isTask := strings.Cut(example, jobsyntax.TaskMark); isTask {
-		flags += " --handler " + explain.ShellQuote(handler)
+	handler, _, isTask := strings.Cut(example, jobsyntax.TaskMark)
+	if !isTask {
+		handler = ""
 	}
-	return "correct the errors that belfry task list " + flags + " shows, delete any tasks that have expired or crash their pods, and run belfry task retry " + flags
+	return Advise("correct the errors that ", taskList("failed", handler),
+		" shows, delete any tasks that have expired or crash their pods, and ", retryFailedTasks(handler))
 }

@@ -169,7 +169,7 @@ func (c *Checker) brokenLinks(ctx context.Context, join string) []Broken {
 	for _, id := range c.requiredBy(ctx, join) {
 		c.load(ctx, id)
 		if link := c.jobs.BrokenLink(join, id); link != nil {
-			broken = append(broken, Broken{Job: join, Upstream: id, Problem: "its required job " + id + " " + link.State, Remedy: link.Remedy})
+			broken = append(broken, Broken{Job: join, Upstream: id, Problem: "its required job " + id + " " + link.State, Remedy: link.Remedy.String()})
 		}
 	}
 	return broken
@@ -188,7 +188,7 @@ func (c *Checker) checkWindow(ctx context.Context, join string) *WideWindow {
 		return wideWindow(job, c.jobs.Upstream(job), time.Now())
 	}
 	if missing := c.jobs.MissingWindow(job, time.Now()); missing.Exists() {
-		return &WideWindow{Job: join, Problem: missing.Cause, Remedy: missing.Remedy}
+		return &WideWindow{Job: join, Problem: missing.Cause, Remedy: missing.Remedy.String()}
 	}
 	return nil
 }

@@ -40,6 +40,8 @@ func (f *Facts) id(format string, id any) string {
 type Link struct {
 	About string `json:"about"`
 	Text  string `json:"text"`
+
+	Parts []health.RemedyPart `json:"parts,omitempty"` // Text for the dashboard; see [health.Remedy.Parts]
 }
 
 // These verdicts apply when there is no run or outcome. Otherwise the verdict is the name of the
@@ -76,7 +78,13 @@ func (e *Explanation) Heading() string {
 }
 
 func (e *Explanation) add(about, text string, args ...any) {
-	e.Chain = append(e.Chain, Link{about, fmt.Sprintf(text, args...)})
+	e.Chain = append(e.Chain, Link{About: about, Text: fmt.Sprintf(text, args...)})
+}
+
+// advise adds a line that may contain actions. It joins the pieces with [health.Advise].
+func (e *Explanation) advise(about string, pieces ...any) {
+	line := health.Advise(pieces...)
+	e.Chain = append(e.Chain, Link{About: about, Text: line.String(), Parts: line.Parts()})
 }
 
 // attempt adds an earlier attempt, with its output and the time of its retry.
@@ -182,7 +190,7 @@ func (f *Facts) explainIdle(e *Explanation) {
 		e.Verdict = f.joinVerdict()
 	case f.job.Schedule == core.Manual():
 		e.Verdict = verdictNone
-		e.add("job", "the job has no schedule; start it with belfry job run %s", explain.ShellQuote(f.job.ID))
+		e.advise("job", "the job has no schedule; ", health.StartHere(f.job.ID))
 	case f.job.MaxRuns > 0 && f.job.Finished:
 		e.Verdict = verdictFinished
 		e.add("job", "the job has reached its max_runs limit of %d", f.job.MaxRuns)
@@ -202,11 +210,11 @@ func (f *Facts) explainPause(e *Explanation) {
 	e.add("job", "%s; a paused job does not fire", text)
 	switch {
 	case p.Until.IsZero() && f.job.Join != nil:
-		e.add("then", "run belfry job resume %s; until then, a complete set of successes is recorded as skipped", explain.ShellQuote(f.job.ID))
+		e.advise("then", health.ResumeJob(f.job.ID), "; until then, a complete set of successes is recorded as skipped")
 	case p.Until.IsZero() && explain.AfterCompletion(&f.job.Job):
-		e.add("then", "run belfry job resume %s; the job then runs at once if its interval has passed", explain.ShellQuote(f.job.ID))
+		e.advise("then", health.ResumeJob(f.job.ID), "; the job then runs at once if its interval has passed")
 	case p.Until.IsZero():
-		e.add("then", "run belfry job resume %s to continue from the next fire time", explain.ShellQuote(f.job.ID))
+		e.advise("then", health.ResumeJob(f.job.ID), " to continue from the next fire time")
 	case !f.fire.IsZero() && !f.fire.Before(p.Until):
 		e.Verdict = verdictNotYet
 		e.add("then", "the pause ends automatically at %s, before this fire time", explain.UTC(p.Until))
@@ -277,10 +285,10 @@ func (f *Facts) explainPods(e *Explanation) {
 	if f.run != nil && f.run.State >= core.RunClaimed || f.outcome != nil {
 		return
 	}
-	if problem := health.UnservedJob(f.pods, &f.job.Job, f.now).String(); problem != "" {
-		e.add("nobody", "%s", problem)
-	} else if held := f.hold().String(); held != "" {
-		e.add("maintenance", "%s", held)
+	if problem := health.UnservedJob(f.pods, &f.job.Job, f.now); problem.Exists() {
+		e.advise("nobody", problem.Advice())
+	} else if held := f.hold(); held.Exists() {
+		e.advise("maintenance", held.Advice())
 	}
 }
 

@@ -16,7 +16,10 @@ func (f *Facts) noteOverrides(judge *health.Judge) {
 
 // hold returns the hold on the job's queue or group.
 func (f *Facts) hold() health.Obstacle {
-	return cmp.Or(health.Held(f.pods, &f.job.Job, f.now), f.groupHeld)
+	if held := health.Held(f.pods, &f.job.Job, f.now); held.Exists() {
+		return held
+	}
+	return f.groupHeld
 }
 
 // groupLimit returns the concurrency limit that is in effect for the job.

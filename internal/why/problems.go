@@ -29,6 +29,6 @@ func (f *Facts) explainProblems(e *Explanation) {
 	for i := range f.problems {
 		p := &f.problems[i]
 		e.add(string(p.Severity), "%s: %s", p.Kind, p.Cause)
-		e.add("fix", "%s", p.Remedy)
+		e.advise("fix", p.Remedy)
 	}
 }

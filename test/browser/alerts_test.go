@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -64,37 +66,35 @@ func TestAlertsLinkToTheirRemedies(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestAdviceReplacesCommands(t *testing.T) {
+func TestAdviceRendersParts(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.do("load the page", navigate(v.base), wait(`localStorage.belfryZone = "UTC"`))
-	check := func(function, text, want string) {
+	check := func(call, want string) {
 		t.Helper()
-		const script = `import("./advice.js").then(m => m.%s(%q).flat(9).map(n => n.hash ? "[" + n.text + "](" + n.hash + ")" : n.textContent ?? n).join(""))`
-		if got := evaluate[string](v, fmt.Sprintf(script, function, text)); got != want {
-			t.Errorf("%s:\n got %s\nwant %s", text, got, want)
+		const script = `import("./advice.js").then(m => m.%s.flat(9).map(n => n.hash ? "[" + n.text + "](" + n.hash + ")" : n.textContent ?? n).join(""))`
+		if got := evaluate[string](v, fmt.Sprintf(script, call)); got != want {
+			t.Errorf("%s:\n got %s\nwant %s", call, got, want)
 		}
 	}
 	const fire = "2020-01-01T03:00:00Z"
-	for _, c := range [][2]string{
-		{"run belfry job backfill a --from " + fire + " --to 2020-01-01T03:00:00.001Z --yes", "[run a again for Wed 1 Jan 2020 03:00](#/jobs/a?fire=" + fire + ")"},
-		{"run belfry job backfill a --from " + fire + " --to 2020-01-01T05:00:00.001Z --yes", "[backfill a from Wed 1 Jan 2020 03:00 through Wed 1 Jan 2020 05:00](#/jobs/a?fire=" + fire + ")"},
-		{"run belfry job update a --on-success b --on-success c; wait", `add c to the field "Run after a success" of [a](#/jobs/a); wait`},
-		{"give it the same rate with belfry job update a --group-rate 10/1m", "give it the same rate (10/1m), by editing [a](#/jobs/a)"},
-		{"lower misfire.after with belfry job update a --misfire-after 5s", "lower misfire.after (5s), by editing [a](#/jobs/a)"},
-		{"set a window, with belfry job update a --requires-within DURATION", "set a window, by editing [a](#/jobs/a)"},
-		{"end this run with belfry job cancel a --run " + fire, "end this run on [its page](#/jobs/a?fire=" + fire + ")"},
-		{"run belfry task retry 'http~web/1'", "[retry http~web/1](#/jobs/http,web~1)"},
-		{"run belfry task retry --state failed --handler h", `use "Retry all" there`},
-		{"with belfry task cancel --queue q --handler h", "in [their list](#/tasks?state=ready&queue=q&handler=h)"},
-		{`run belfry maintenance uncordon 'ann'\''s pod'`, "[uncordon ann's pod](#/maintenance)"},
-		{"the error that belfry why JOBS shows", "[the error](#/jobs/JOBS)"},
-		{"run belfry upgrade finish", "run belfry upgrade finish"},
+	at := time.Date(2020, 1, 1, 3, 0, 0, 0, time.UTC)
+	for want, parts := range map[string][]health.RemedyPart{
+		"[run a again](#/jobs/a?fire=" + fire + ") for Wed 1 Jan 2020 03:00": {{Text: "run a again", Page: "jobs", Job: "a", Fire: at}, {Text: " for "}, {Time: at}},
+
+		"[retry http~web/1](#/jobs/http,web~1)":         {{Text: "retry http~web/1", Page: "jobs", Job: "http~web/1"}},
+		"[uncordon ann's pod](#/maintenance)":           {{Text: "uncordon ann's pod", Page: "maintenance"}},
+		"[their list](#/tasks?queue=a%26b&state=ready)": {{Text: "their list", Page: "tasks", Query: map[string]string{"state": "ready", "queue": "a&b", "handler": ""}}},
 	} {
-		check("advice", c[0], c[1])
+		encoded, err := json.Marshal(parts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		check(fmt.Sprintf(`advice("for a terminal", %s)`, encoded), want)
 	}
-	check("readable", "late by 1h30m0s (since "+fire+")", "late by 1 h 30 min (since Wed 1 Jan 2020 03:00)")
+	check(`advice("run belfry job run a")`, "run belfry job run a")
+	check(`readable("late by 1h30m0s (since `+fire+`)")`, "late by 1 h 30 min (since Wed 1 Jan 2020 03:00)")
 	const names = "for sync-5m, copy-" + fire + " and 2020-99-99T03:00:00Z"
-	check("readable", names, names)
+	check(`readable("`+names+`")`, names)
 	v.checkScriptErrors()
 }

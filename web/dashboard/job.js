@@ -129,7 +129,7 @@ function state(d) {
 	if (d.paused) return h('p.state', mark('paused', true), h('b', 'Paused'), ` since ${at(d.paused.since)}`, d.paused.reason && `: ${d.paused.reason}`, '. ', d.paused.until ? ['It resumes automatically ', rel(d.paused.until), `, at ${both(d.paused.until, d.zone)}.`] : 'It stays paused until someone resumes it.', upstream(d), skips(d));
 	if (l.state === 'failing' && d.pod_failure) text = [mark('failing', true), h('b', `Failing ${l.problem}`), since(l)];
 	else if (l.state === 'failing') text = streak(l);
-	else if (l.problem) text = [mark(l.state, true), h('b', readable(cap(l.problem))), l.remedy && [': ', advice(l.remedy)], '. '];
+	else if (l.problem) text = [mark(l.state, true), h('b', readable(cap(l.problem))), l.remedy && [': ', advice(l.remedy, l.remedy_parts)], '. '];
 	return h('p.state', text, queued && [`The run of ${at(queued.fire)} is queued. `, button('Skip run', 'skip', { 'data-id': d.id, 'data-fire': queued.fire }), ' '], next, upstream(d), skips(d), d.fills.map(f => [` A backfill has ${plural(f.count, 'fire time')} left. `, f.full_join && `It waits until ${f.waits_for} is backfilled too, because the join ${f.full_join} is full. `, button('Stop backfill', 'endBackfills', { 'data-id': d.id })]));
 }
 
@@ -171,11 +171,11 @@ function read(run, again) {
 // whole says how much of the output is shown, and links to the archived log.
 const whole = (run, shown) => h('p.soft', cutNote(shown.output, shown.wrote), h('a', { href: logLink(run.job, { fire: run.fire, attempt: run.attempt }) }, 'Full log'));
 
-// fact renders one line of an explanation. Only the lines about a fix or the job can have a command.
-function fact({ about, text }) {
-	if (about === 'fix') return advice(text);
-	if (about === 'job') return advice(text).flatMap(part => typeof part === 'string' ? times(part) : part);
-	return times(text, about === 'schedule');
+// fact renders one line of an explanation.
+function fact(line) {
+	const shown = advice(line.text, line.parts);
+	if (line.about === 'fix') return shown;
+	return shown.flatMap(part => typeof part === 'string' ? times(part, line.about === 'schedule') : part);
 }
 
 function explain(d, fire, runs) {

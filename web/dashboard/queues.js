@@ -48,7 +48,7 @@ function problem(q, p) {
 		h('div',
 			h('h2.title', h('a', { href: tasksLink(stranded) }, `${count(p.tasks, [q])} ${p.tasks === 1 ? 'task' : 'tasks'} cannot start`)),
 			h('p', readable(cap(p.problem))),
-			h('p.soft', 'To fix it, ', advice(p.remedy), '.')),
+			h('p.soft', 'To fix it, ', advice(p.remedy, p.remedy_parts), '.')),
 		h('div.acts', button('Cancel tasks', 'bulk', { 'data-action': 'cancel', 'data-queue': q.name, 'data-handler': p.handler })));
 }
 

@@ -32,7 +32,7 @@ func migrationWarning(m *core.Migration, now time.Time) string {
 		text += "; no list shows the jobs in transit"
 	}
 	if p.Severity == health.Severe {
-		text += "; " + p.Remedy
+		text += "; " + p.Remedy.String()
 	}
 	return text
 }

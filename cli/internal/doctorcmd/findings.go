@@ -44,7 +44,7 @@ func (d *diagnosis) report(problems []health.Problem) {
 }
 
 func (d *diagnosis) findingOf(g *health.Group) finding {
-	f := finding{Severity: g.Severity, Kind: g.Kind, About: g.Subject, Problem: g.Cause, Remedy: g.Remedy, Since: g.Since}
+	f := finding{Severity: g.Severity, Kind: g.Kind, About: g.Subject, Problem: g.Cause, Remedy: g.Remedy.String(), Since: g.Since}
 	switch area := g.Kind.Area(); {
 	case area == health.AreaJobs:
 		f.About = "jobs"

@@ -94,7 +94,7 @@ func writeRow(w io.Writer, q *health.QueueReport, now time.Time) {
 // notes returns the lines below the table that concern a queue.
 func notes(q *health.QueueReport) (lines []string) {
 	for _, o := range q.Obstacles() {
-		lines = append(lines, "problem: "+output.Cell(o.Cause), "  do: "+output.Cell(o.Remedy))
+		lines = append(lines, "problem: "+output.Cell(o.Cause), "  do: "+output.Cell(o.Remedy.String()))
 	}
 	name := output.Cell(q.Name)
 	if q.Held {
