@@ -35,9 +35,6 @@ func runRowOf(o *core.Outcome, state string) runRow {
 	return row
 }
 
-// downstreamReason starts the reason of a run that an upstream job has triggered.
-const downstreamReason = "after "
-
 // outcomeSoFar describes a live run, so that one filter applies to all runs.
 func outcomeSoFar(r *core.RunStatus) *core.Outcome {
 	o := &core.Outcome{Trigger: r.Trigger, Count: 1, Nominal: r.Nominal, Attempt: r.Attempt, Cause: r.Cause, Pod: r.Pod, Session: r.Session, Params: r.Params}
@@ -45,7 +42,7 @@ func outcomeSoFar(r *core.RunStatus) *core.Outcome {
 		o.Started = r.Claimed
 	}
 	if r.After.Job != "" {
-		o.Reason = downstreamReason + r.After.String()
+		o.Reason = explain.UpstreamReason(r.After)
 	}
 	if n := len(r.Attempts); n > 0 {
 		o.Error = r.Attempts[n-1].Error
@@ -56,5 +53,5 @@ func outcomeSoFar(r *core.RunStatus) *core.Outcome {
 // isManual reports whether a client has asked for the job to run now. The cause does not show that,
 // because downstream runs have the same cause.
 func isManual(o *core.Outcome) bool {
-	return explain.IsManual(o.Fire) && o.Cause != core.CauseBackfill && !strings.HasPrefix(o.Reason, downstreamReason)
+	return explain.IsManual(o.Fire) && o.Cause != core.CauseBackfill && explain.ReasonOf(o).Upstream.Job == ""
 }

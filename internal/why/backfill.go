@@ -2,7 +2,6 @@ package why
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -62,8 +61,8 @@ func (f *Facts) origin() string {
 	case core.CauseBackfill:
 		return "not scheduled: created by a backfill for " + explain.Instant(nominal)
 	case core.CauseManual:
-		if after := f.upstreamRun(); after != "" {
-			return "not scheduled: triggered " + after
+		if after := f.upstreamRun(); after.Job != "" {
+			return "not scheduled: triggered after " + after.String()
 		}
 		return "not scheduled: requested manually at " + explain.Instant(nominal)
 	case core.CauseSchedule, core.CauseMisfire:
@@ -71,18 +70,10 @@ func (f *Facts) origin() string {
 	return "not scheduled: requested manually (run now or backfill)" // a compact outcome does not record the cause
 }
 
-// upstreamRun returns "after JOB@TIME" for the upstream run that triggered this run. It returns ""
-// if the run was requested manually.
-func (f *Facts) upstreamRun() string {
-	switch {
-	case f.run != nil && f.run.After.Job != "":
-		return "after " + f.run.After.String()
-	case f.outcome != nil && strings.HasPrefix(f.outcome.Reason, "after "):
-		after, _, _ := strings.Cut(f.outcome.Reason, "Z: ")
-		if after != f.outcome.Reason {
-			after += "Z" // the rest of the reason explains why the run did not start
-		}
-		return after
+// upstreamRun returns the upstream run that triggered this run, or the zero value if there is none.
+func (f *Facts) upstreamRun() core.Trigger {
+	if f.run != nil {
+		return f.run.After
 	}
-	return ""
+	return explain.ReasonOf(f.outcome).Upstream
 }

@@ -84,25 +84,6 @@ func (f *Facts) explainJoin(e *Explanation) {
 	}
 }
 
-// These are the beginnings of the engine's reasons for the skipped outcomes of a join.
-const (
-	reasonWindow     = "no success of "
-	reasonOverflow   = "still waiting for "
-	reasonNotSuccess = "the job requires a success"
-)
-
-// splitSkipReason splits the reason of a skipped downstream run, "after JOB@TIME: CAUSE". It returns
-// zero values for any other outcome.
-func splitSkipReason(o *core.Outcome) (upstream core.Trigger, cause string) {
-	rest, downstream := strings.CutPrefix(o.Reason, "after ")
-	run, cause, skipped := strings.Cut(rest, "Z: ")
-	upstream, valid := explain.ParseTrigger(run + "Z")
-	if !downstream || !skipped || !valid {
-		return core.Trigger{}, ""
-	}
-	return upstream, cause
-}
-
 // upstreamRunText names an upstream run. It adds the nominal time, which the time window applies to,
 // if that time is noticeably different, as for a backfilled run.
 func upstreamRunText(run core.Trigger, nominal time.Time) string {
@@ -121,14 +102,15 @@ func droppedSuccesses(j *core.JobStatus) map[string]string {
 		if o.Kind != core.SkippedMisfire || len(j.Pending) > 0 {
 			break
 		}
-		upstream, cause := splitSkipReason(o)
+		reason := explain.ReasonOf(o)
+		upstream := reason.Upstream
 		success := "its success for " + explain.UTC(cmp.Or(o.Nominal, upstream.Fire))
 		switch _, known := dropped[upstream.Job]; {
 		case known:
-		case strings.HasPrefix(cause, reasonWindow):
+		case reason.Kind == explain.ReasonJoinWindow:
 			dropped[upstream.Job] = success + " was too old for the time window"
-		case strings.HasPrefix(cause, reasonOverflow):
-			dropped[upstream.Job] = success + " was dropped, because the join was " + cause
+		case reason.Kind == explain.ReasonJoinOverflow:
+			dropped[upstream.Job] = success + " was dropped, because the join was " + reason.Text
 		}
 	}
 	return dropped
@@ -137,17 +119,17 @@ func droppedSuccesses(j *core.JobStatus) map[string]string {
 // explainJoinSkip explains an upstream run that a join has not used. It returns false for any other
 // outcome.
 func (f *Facts) explainJoinSkip(e *Explanation) bool {
-	upstream, cause := splitSkipReason(f.outcome)
-	run := upstreamRunText(upstream, f.outcome.Nominal)
-	switch {
-	case strings.HasPrefix(cause, reasonWindow):
+	reason := explain.ReasonOf(f.outcome)
+	run := upstreamRunText(reason.Upstream, f.outcome.Nominal)
+	switch reason.Kind { //nolint:exhaustive // the other kinds are not about joins
+	case explain.ReasonJoinWindow:
 		e.add("skipped", "the success of %s was dropped at %s, because there was %s (requires_within)",
-			run, explain.UTC(f.outcome.Ended), strings.Replace(cause, "this run", "it", 1))
-	case strings.HasPrefix(cause, reasonOverflow):
+			run, explain.UTC(f.outcome.Ended), strings.Replace(reason.Text, "this run", "it", 1))
+	case explain.ReasonJoinOverflow:
 		e.add("skipped", "the success of %s was dropped at %s, because the join was %s, which is its limit",
-			run, explain.UTC(f.outcome.Ended), cause)
-	case strings.HasPrefix(cause, reasonNotSuccess):
-		e.add("skipped", "%s did not count: %s", run, cause)
+			run, explain.UTC(f.outcome.Ended), reason.Text)
+	case explain.ReasonNotSuccess:
+		e.add("skipped", "%s did not count: %s", run, reason.Text)
 	default:
 		return false
 	}

@@ -85,13 +85,13 @@ func (f *Facts) explainMisfire(e *Explanation) {
 	o, m := f.outcome, &f.job.Misfire
 	late, after := o.Ended.Sub(f.due), f.job.MisfireAfter(o.Fire)
 	switch {
-	case f.manual() && f.upstreamRun() != "":
+	case f.manual() && f.upstreamRun().Job != "":
 		e.add("skipped", "the job was paused when its upstream job triggered it, at %s (%s)", explain.UTC(o.Ended), o.Reason)
 	case o.Reason == "" && late <= after:
 		e.add("misfire", "found at %s, %v after it was due, together with earlier unclaimed fire times; the misfire policy (%s) ran only the latest one", explain.UTC(o.Ended), explain.Round(late), m.Mode)
 	case o.Reason == "":
 		e.add("misfire", "found at %s, %v after it was due; a delay over %v is a misfire, and the misfire policy (%s) skipped it", explain.UTC(o.Ended), explain.Round(late), after, m.Mode)
-	case o.Reason == "too old to run":
+	case explain.ReasonOf(o).Kind == explain.ReasonTooOld:
 		e.add("misfire", "found at %s, %v after it was due, which is too old to run under the misfire policy (%s)", explain.UTC(o.Ended), explain.Round(late), m.Mode)
 	case o.OnRequest() && late >= 0:
 		e.add("skipped", "at %s, while the run was waiting: %s", explain.UTC(o.Ended), o.Reason)
@@ -105,8 +105,8 @@ func (f *Facts) explainMisfire(e *Explanation) {
 // explainOverlap explains an overlap skip and names the run that caused it.
 func (f *Facts) explainOverlap(e *Explanation) {
 	o := f.outcome
-	if _, cycle, ok := strings.Cut(o.Reason, ": the jobs form a cycle"); ok {
-		e.add("cycle", "the jobs form a cycle%s; check their on_success, on_failure and on_end", cycle)
+	if reason := explain.ReasonOf(o); reason.Kind == explain.ReasonCycle {
+		e.add("cycle", "%s; check their on_success, on_failure and on_end", reason.Text)
 		e.add("decided", "%s", explain.UTC(o.Ended))
 		return
 	}
