@@ -13,10 +13,13 @@ func (x *Judge) UnservedClass(class *core.JobCount) *Problem {
 	if class.Handler == "" {
 		return nil
 	}
-	p := x.unservedProblem(&core.Job{Queue: class.Queue, Handler: class.Handler, EveryPod: class.EveryPod})
-	if p != nil {
-		p.Count = class.Waiting + class.Failing
+	job := &core.Job{Queue: class.Queue, Handler: class.Handler, EveryPod: class.EveryPod}
+	missing := UnservedJob(x.Pods, job, x.Now)
+	if !missing.Exists() {
+		return nil
 	}
+	p := x.unservedProblem(job, missing)
+	p.Count = class.Waiting + class.Failing
 	return p
 }
 

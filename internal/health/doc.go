@@ -4,6 +4,9 @@
 // The doctor and why commands, the dashboard, the metrics and the notifier only select, delay and
 // format these problems. The rules keep no state, so all of them reach the same result.
 //
+// [Judge.Obstacles] is the only function that decides why work waits. A [Remedy] holds the words and
+// actions from which each output renders its advice.
+//
 // A new [Kind] needs an entry in kind.go, a row in the table of docs/operations/monitoring.md, and a
 // row in TestEveryProblem in package cli.
 package health

@@ -84,19 +84,19 @@ func (x *Judge) isOverdue(j *core.JobStatus) bool {
 
 // delay returns the problem that keeps the job from starting its runs, or nil.
 func (x *Judge) delay(j *core.JobStatus) *Problem {
-	if hasWork(j) {
-		if p := x.unservedProblem(&j.Job); p != nil {
+	for _, o := range x.Obstacles(&Work{Job: j}) {
+		switch {
+		case o.Kind == ObstacleUnserved && hasWork(j):
+			p := x.unservedProblem(&j.Job, o)
 			p.Next = j.Next
 			return p
+		case o.Kind == ObstacleMigration:
+			return nil
+		case o.Kind == ObstacleBackpressure && j.Paused == nil:
+			return x.backpressure(j, o.Limit)
 		}
 	}
-	if j.Paused != nil || j.AwaitsMigration {
-		return nil
-	}
-	if limit := explain.Backpressure(j); limit != "" {
-		return x.backpressure(j, limit)
-	}
-	if waitsForOwnRun := len(j.Pending) > 0 && j.Overlap != core.OverlapAllow; waitsForOwnRun || !x.isOverdue(j) {
+	if waitsForOwnRun := len(j.Pending) > 0 && j.Overlap != core.OverlapAllow; j.Paused != nil || waitsForOwnRun || !x.isOverdue(j) {
 		return nil
 	}
 	return &Problem{
@@ -106,12 +106,8 @@ func (x *Judge) delay(j *core.JobStatus) *Problem {
 	}
 }
 
-// unservedProblem returns nil if a pod can run the job. During a hold, the pods may be down on purpose.
-func (x *Judge) unservedProblem(job *core.Job) *Problem {
-	missing := UnservedJob(x.Pods, job, x.Now)
-	if !missing.Exists() {
-		return nil
-	}
+// unservedProblem is only a notice during a hold, in which the pods may be down on purpose.
+func (x *Judge) unservedProblem(job *core.Job, missing Obstacle) *Problem {
 	return &Problem{Kind: JobUnserved, Severity: severeIf(!x.OnHold(job)), Cause: missing.Cause, Remedy: missing.Remedy}
 }
 

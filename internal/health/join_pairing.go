@@ -32,6 +32,7 @@ func (r KnownJobs) MissingWindow(join *core.Job, now time.Time) Obstacle {
 				continue
 			}
 			return Obstacle{
+				Kind:   ObstacleJoinWindow,
 				Cause:  fmt.Sprintf("it has no time window, so one failure of %s or %s can shift all later pairs", a.ID, b.ID),
 				Remedy: Advise("set requires_within to just over the time between the fire times that belong together"),
 			}

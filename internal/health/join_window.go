@@ -37,12 +37,14 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 			remedy = backfillAdvice(upstream, times)
 		}
 		return Obstacle{
+			Kind:   ObstacleJoinWindow,
 			Cause:  fmt.Sprintf("%s did not succeed for %s, and the %s time window has ended", id, explain.UTC(timeOf(upstream, &missed[0])), window),
 			Remedy: remedy,
 		}
 	}
 	if len(join.Join.Succeeded) > 0 && x.schedulesNeverMeet(join) {
 		return Obstacle{
+			Kind:   ObstacleJoinWindow,
 			Cause:  "the schedules of " + explain.ListWords(join.Requires) + " do not fire within " + window + " of each other",
 			Remedy: Advise("change one of the schedules, or raise requires_within of ", join.ID),
 		}

@@ -26,7 +26,7 @@ func Held(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 	if !held {
 		return Obstacle{}
 	}
-	return Obstacle{Cause: "a maintenance hold covers the queue " + queue, Remedy: Advise("see ", maintenanceStatus())}
+	return Obstacle{Kind: ObstacleHold, Cause: "a maintenance hold covers the queue " + queue, Remedy: Advise("see ", maintenanceStatus())}
 }
 
 // OnHold reports whether a hold stops the job. Unlike [Held], it does not need a live pod.

@@ -29,16 +29,17 @@ func (x *Judge) QueueRate(queue string) core.Rate {
 	return core.Rate{}
 }
 
-// GroupHeld explains that the job's group is on hold, if it is.
-func (x *Judge) GroupHeld(job *core.Job) Obstacle {
-	if hold := x.groupHold(job); hold != nil {
+// hold returns the hold on the job's queue, or else the hold on its group.
+func (x *Judge) hold(job *core.Job) Obstacle {
+	held := Held(x.Pods, job, x.Now)
+	if hold := x.groupHold(job); hold != nil && !held.Exists() {
 		return explainGroupHold(hold)
 	}
-	return Obstacle{}
+	return held
 }
 
 func explainGroupHold(hold *core.Override) Obstacle {
-	return Obstacle{Cause: explain.OverrideText(hold), Remedy: Advise("release it ", withGroupRelease(hold.Group))}
+	return Obstacle{Kind: ObstacleHold, Cause: explain.OverrideText(hold), Remedy: Advise("release it ", withGroupRelease(hold.Group))}
 }
 
 // overrideProblems reports the groups on hold, and the pods that ignore an override.

@@ -65,12 +65,14 @@ func unservedIn(q *core.QueueStatus) []core.UnservedTasks {
 func (q *QueueReport) Obstacles() (found []Obstacle) {
 	for _, p := range q.Problems {
 		found = append(found, Obstacle{
+			Kind:   ObstacleUnserved,
 			Cause:  p.Problem + ", so " + plural(p.Tasks, "due task") + " cannot start",
 			Remedy: action(p.Remedy, p.RemedyParts...),
 		})
 	}
 	if q.Stuck > 0 {
 		found = append(found, Obstacle{
+			Kind:   ObstacleNoWorker,
 			Cause:  "tasks of the queue " + q.Name + " ignore their cancellation and still hold " + plural(q.Stuck, "worker"),
 			Remedy: Advise("run belfry doctor, which names the pods"),
 		})

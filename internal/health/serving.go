@@ -30,6 +30,7 @@ func UnservedJob(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 		return missing
 	}
 	return Obstacle{
+		Kind:   ObstacleUnserved,
 		Cause:  "no live pod that serves the job has the labels " + job.EveryPod,
 		Remedy: Advise("start a pod with --label ", strings.NewReplacer(" ", "", ",", " --label ").Replace(job.EveryPod)),
 	}
@@ -58,17 +59,18 @@ func unsupported(pods []core.Pod, job *core.Job, now time.Time) (found Obstacle)
 
 func missingFeature(queue, handler, feature string) Obstacle {
 	return Obstacle{
+		Kind:   ObstacleUnserved,
 		Cause:  "the pods that serve the handler " + handler + " on the queue " + queue + " lack the feature " + feature,
 		Remedy: Advise("upgrade belfry on one of those pods"),
 	}
 }
 
 func missingQueue(queue string) Obstacle {
-	return Obstacle{Cause: "no live pod serves the queue " + queue, Remedy: Advise("start a pod with --queues ", explain.ShellQuote(queue))}
+	return Obstacle{Kind: ObstacleUnserved, Cause: "no live pod serves the queue " + queue, Remedy: Advise("start a pod with --queues ", explain.ShellQuote(queue))}
 }
 
 func missingHandler(queue, handler string) Obstacle {
-	return Obstacle{Cause: "no live pod on the queue " + queue + " has the handler " + handler, Remedy: Advise("start a pod that has this handler")}
+	return Obstacle{Kind: ObstacleUnserved, Cause: "no live pod on the queue " + queue + " has the handler " + handler, Remedy: Advise("start a pod that has this handler")}
 }
 
 // takes reports whether a pod serves the queue and the handler, and is not stopped by a cordon alone.
@@ -93,11 +95,12 @@ func unserved(pods []core.Pod, queue, handler string, now time.Time) Obstacle {
 	const startPod = "start a pod with belfry pod"
 	switch cordoned := find(func(p *core.Pod) bool { return p.Serves(queue, handler) }); {
 	case len(pods) == 0:
-		return Obstacle{Cause: "no pod is running", Remedy: Advise(startPod)}
+		return Obstacle{Kind: ObstacleUnserved, Cause: "no pod is running", Remedy: Advise(startPod)}
 	case find(func(*core.Pod) bool { return true }) == nil:
-		return Obstacle{Cause: "no pod is alive: all registered pods have stopped sending heartbeats", Remedy: Advise(startPod)}
+		return Obstacle{Kind: ObstacleUnserved, Cause: "no pod is alive: all registered pods have stopped sending heartbeats", Remedy: Advise(startPod)}
 	case cordoned != nil:
 		return Obstacle{
+			Kind:   ObstacleUnserved,
 			Cause:  "every pod on the queue " + queue + " that has the handler " + handler + " is cordoned",
 			Remedy: Advise("start another pod, or ", uncordonPod(cordoned.Name)),
 		}

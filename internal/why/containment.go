@@ -1,24 +1,12 @@
 package why
 
 import (
-	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
-
-// suspectWait says what a due suspect waits for.
-const suspectWait = "for its turn among the suspects: several pods died while they ran it, so it starts apart from other such runs"
-
-// waitsAsSuspect reports whether a pod has recently declined suspects in the queue of the run.
-func (f *Facts) waitsAsSuspect() bool {
-	if f.run == nil || !f.run.Suspect {
-		return false
-	}
-	return slices.ContainsFunc(f.ablePods(), func(pod *core.Pod) bool { return slices.Contains(pod.SuspectsWait, f.run.Queue) })
-}
 
 func (f *Facts) ablePods() []*core.Pod { return health.AblePods(f.pods, &f.job.Job, f.now) }
 

@@ -285,10 +285,11 @@ func (f *Facts) explainPods(e *Explanation) {
 	if f.run != nil && f.run.State >= core.RunClaimed || f.outcome != nil {
 		return
 	}
-	if problem := health.UnservedJob(f.pods, &f.job.Job, f.now); problem.Exists() {
-		e.advise("nobody", problem.Advice())
-	} else if held := f.hold(); held.Exists() {
-		e.advise("maintenance", held.Advice())
+	obstacles := f.obstacles()
+	if missing := health.FindObstacle(obstacles, health.ObstacleUnserved); missing.Exists() {
+		e.advise("nobody", missing.Advice())
+	} else if hold := health.FindObstacle(obstacles, health.ObstacleHold); hold.Exists() {
+		e.advise("maintenance", hold.Advice())
 	}
 }
 
@@ -302,102 +303,6 @@ func (f *Facts) turnText(t *core.Turn) string {
 	}
 	return text
 }
-
-// explainUndecided explains a fire time that no pod has claimed or skipped.
-func (f *Facts) explainUndecided(e *Explanation) {
-	blocking := f.blocking()
-	switch late := f.now.Sub(f.due); {
-	case late < 0:
-		e.Verdict = verdictNotYet
-		e.add("not yet", "due in %v", explain.Round(-late))
-	case f.job.AwaitsMigration:
-		e.Verdict = verdictHeld
-		e.add("waits", "%s", explain.MigrationWait)
-	case f.backpressure() != "":
-		e.Verdict = verdictWaits
-		e.add("waits", "%s; the misfire policy then applies to this fire time", f.backpressure())
-	case blocking != nil:
-		e.Verdict = verdictWaits
-		e.add("waits", "for the run of %s (%s) to end; the overlap policy (%s) then applies to this fire time", explain.Instant(blocking.Fire), describeRun(blocking), f.job.Overlap)
-	case f.hold().Exists():
-		e.Verdict = verdictHeld
-		e.add("waits", "for the end of the hold; the misfire policy then applies to this fire time")
-	case f.waitsForQueueRate():
-		e.Verdict = verdictWaits
-		f.explainQueueRate(e)
-	default:
-		e.Verdict = verdictOverdue
-		e.add("overdue", "no pod has claimed this fire time for %v", explain.Round(late))
-		f.explainWorkers(e)
-	}
-}
-
-// explainWorkers says why the pods that could run the job have no worker for it.
-func (f *Facts) explainWorkers(e *Explanation) {
-	if full := f.fullPods(); full != "" {
-		e.add("slots", "%s", full)
-	}
-	f.explainContainment(e)
-}
-
-func (f *Facts) fullPods() string {
-	var full []string
-	lack := "no pod has a free worker: "
-	for _, p := range f.ablePods() {
-		if p.EjectionFor(&f.job.Job) != nil {
-			lack = "no healthy pod has a free worker: "
-			continue
-		}
-		if p.Running < p.Slots && !p.Draining {
-			return ""
-		}
-		full = append(full, fmt.Sprintf("%s (%d of %d workers busy)", p.Name, p.Running, p.Slots))
-	}
-	if len(full) == 0 {
-		return ""
-	}
-	return lack + strings.Join(full, ", ")
-}
-
-// Waiting briefly describes what a run that has not started is waiting for.
-func Waiting(job *core.JobStatus, run *core.RunStatus, pods []core.Pod, now time.Time) string {
-	f := &Facts{now: now, job: *job, run: run, fire: run.Fire, due: run.Fire, pods: pods}
-	return f.waitReason()
-}
-
-func (f *Facts) waitReason() string {
-	if problem := health.UnservedJob(f.pods, &f.job.Job, f.now).String(); problem != "" {
-		return problem
-	}
-	if held := f.hold().String(); held != "" {
-		return "for the end of a hold: " + held
-	}
-	if f.job.AwaitsMigration {
-		return explain.MigrationWait
-	}
-	if limit := f.backpressure(); limit != "" {
-		return limit
-	}
-	if r := f.blocking(); r != nil {
-		return fmt.Sprintf("for the run of %s (%s) to end", explain.Instant(r.Fire), describeRun(r))
-	}
-	if f.waitsAsSuspect() {
-		return suspectWait
-	}
-	if full := f.fullPods(); full != "" {
-		return "for a worker; " + full
-	}
-	if !f.job.GroupRate.IsZero() {
-		return fmt.Sprintf("for the rate limit (%s) or a slot in group %s", f.job.GroupRate, f.job.Group)
-	}
-	if f.job.Group != "" {
-		return "for a slot in concurrency group " + f.job.Group
-	}
-	return "for a pod to claim it"
-}
-
-// blocking returns the live run that the job's other runs must wait for, or nil.
-func (f *Facts) blocking() *core.RunStatus { return explain.BlockingRun(&f.job, f.run) }
 
 func describeRun(r *core.RunStatus) string {
 	if explain.IsWaiting(r) && explain.IsSnoozed(r) {

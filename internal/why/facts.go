@@ -35,9 +35,8 @@ type Facts struct {
 	join         *health.JoinWait // nil unless the job waits for upstream jobs
 
 	problems  []health.Problem
-	groupHeld health.Obstacle
-	queueRate core.Rate // zero unless the job is a task
-	inFront   string    // description of the ordered task that holds up this task, if any
+	overrides []core.Override
+	inFront   string // description of the ordered task that holds up this task, if any
 }
 
 // A Source has the methods of [core.Scheduler] that [Gather] calls.

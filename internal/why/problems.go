@@ -18,7 +18,7 @@ func (f *Facts) readHealth(ctx context.Context, s Source) error {
 		cluster.Store, _ = health.ReadStore(ctx, s, health.CheckOf(s.Store()))
 	}
 	f.pods = cluster.Pods
-	f.noteOverrides(&cluster.Judge)
+	f.overrides = cluster.Overrides
 	f.join = cluster.Join(&f.job)
 	f.problems = cluster.ProblemsOf(&f.job)
 	return nil
