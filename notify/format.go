@@ -23,7 +23,7 @@ type format struct {
 	// message to be split.
 	maxText int
 
-	escape  func(string) string // applied to job IDs and errors
+	escape  func(string) string // applied to job IDs, errors and remedies
 	body    func(*Receiver, *Message) ([]byte, error)
 	prepare func(*http.Request, *Message)
 }
@@ -56,6 +56,7 @@ func (f format) text(notices []Notice, more int) string {
 			n := &m.Notices[i]
 			n.Job = f.escape(n.Job)
 			n.Problem = f.escape(n.Problem)
+			n.Remedy = f.escape(n.Remedy)
 			n.Output = f.escape(n.Output)
 			n.Description = f.escape(n.Description)
 			n.Runbook = mention.ReplaceAllStringFunc(n.Runbook, url.QueryEscape)

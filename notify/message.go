@@ -81,12 +81,14 @@ const (
 	maxLines   = 20  // maximum number of jobs listed in the text when the message also carries the notices as data
 )
 
-// These limits keep output and descriptions from flooding a chat.
+// These limits keep output, descriptions and remedies from flooding a chat.
 const (
 	maxOutputs     = 10
 	maxOutputLines = 10
 	maxOutputBytes = 700
 	maxDescription = 200
+	maxRemedies    = 10 // in one message
+	maxRemedyBytes = 600
 )
 
 func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
@@ -150,8 +152,7 @@ func wordings() []wording {
 
 type wording struct{ kind, one, many string }
 
-// line formats the notice as one line of a message's text, followed by the indented description,
-// runbook and output.
+// line formats the notice as one line of a message's text.
 func (n *Notice) line() string {
 	text := n.Job
 	if i := slices.IndexFunc(wordings(), func(w wording) bool { return w.kind == n.Kind }); i >= 0 {
@@ -166,16 +167,51 @@ func (n *Notice) line() string {
 	if n.Link != "" {
 		text += " " + n.Link
 	}
+	return text
+}
+
+// details returns the indented description, runbook, remedy and output, which follow [Notice.line]. The
+// argument remedy is a result of [remedyList.add].
+func (n *Notice) details(remedy string) (text string) {
 	if n.Description != "" {
 		text += "\n  " + n.Description
 	}
 	if n.Runbook != "" {
 		text += "\n  Runbook: " + n.Runbook
 	}
+	if remedy != "" {
+		text += "\n  Fix: " + remedy
+	}
 	if n.Output != "" {
 		text += strings.ReplaceAll("\n"+n.Output, "\n", "\n    ")
 	}
 	return text
+}
+
+// A remedyList tracks the remedies in the text of one message.
+type remedyList struct {
+	shown   []*Notice
+	omitted bool
+}
+
+// add returns the remedy to show for the next notice, or "" if it has none or the message has enough.
+func (l *remedyList) add(n *Notice) string {
+	if n.Remedy == "" || n.Kind == Recovered {
+		return ""
+	}
+	if len(l.shown) == maxRemedies {
+		l.omitted = true
+		return ""
+	}
+	same := slices.IndexFunc(l.shown, func(other *Notice) bool { return other.Remedy == n.Remedy })
+	l.shown = append(l.shown, n)
+	switch {
+	case len(n.Remedy) > maxRemedyBytes: // a truncated command could select more than it should
+		return "see belfry doctor"
+	case same >= 0:
+		return "as for " + l.shown[same].Job
+	}
+	return explain.Printable(n.Remedy)
 }
 
 // titleOf summarizes notices in one line.
@@ -221,11 +257,16 @@ func (m *Message) text(limit int) string {
 		lines = append(lines, m.Title)
 	}
 	listed := min(len(m.Notices), limit)
+	var remedies remedyList
 	for i := range listed {
-		lines = append(lines, m.Notices[i].line())
+		n := &m.Notices[i]
+		lines = append(lines, n.line()+n.details(remedies.add(n)))
 	}
 	if left := len(m.Notices) - listed + m.More; left > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more", left))
+	}
+	if remedies.omitted {
+		lines = append(lines, "For the other fixes, see belfry doctor --all")
 	}
 	return strings.Join(lines, "\n")
 }

@@ -154,7 +154,9 @@ func TestHundredJobsFailAtOnce(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "receiver 1: ") || !strings.Contains(err.Error(), "responded with 502 Bad Gateway thanks") || strings.Contains(err.Error(), "secret") {
 			t.Errorf("a receiver that is down: got %v", err)
 		}
-		if got := team.take(http.StatusOK); len(got) != 1 || got[0].Text != "job-00 failed: no route to host https://belfry.example.com/#/jobs/job-00" {
+		const text = "job-00 failed: no route to host https://belfry.example.com/#/jobs/job-00\n" +
+			"  Fix: correct the error that belfry why job-00 shows, and then run belfry job run job-00"
+		if got := team.take(http.StatusOK); len(got) != 1 || got[0].Text != text {
 			t.Errorf("the receiver for one team's jobs got %+v", got)
 		}
 		all.take(http.StatusOK)
