@@ -23,7 +23,8 @@ type alert struct {
 	AtLeast  bool            `json:"at_least,omitzero"` // there may have been more failures than Times, and before Since
 	Next     time.Time       `json:"next,omitzero"`     // earliest next fire time among the affected jobs
 
-	ProblemKind health.Kind `json:"problem_kind"` // more specific than Kind
+	ProblemKind health.Kind `json:"problem_kind"`    // more specific than Kind
+	Fault       bool        `json:"fault,omitempty"` // see [health.Kind.IsFault]
 
 	RemedyParts []health.RemedyPart `json:"remedy_parts,omitempty"` // see [health.Remedy.Parts]
 
@@ -49,7 +50,7 @@ func alertsOf(problems []health.Problem) []alert {
 
 func alertOf(g *health.Group) alert {
 	a := alert{
-		Severity: g.Severity, Kind: alertKind(g.Kind), ProblemKind: g.Kind,
+		Severity: g.Severity, Kind: alertKind(g.Kind), ProblemKind: g.Kind, Fault: g.Kind.IsFault(),
 		Title: g.Title(), Detail: g.Cause, Since: g.Since, Next: g.Next,
 		Remedy: g.Remedy.String(), RemedyParts: g.Remedy.Parts(),
 		Description: g.Description, Runbook: g.Runbook,

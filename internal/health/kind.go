@@ -134,6 +134,12 @@ func Kinds() []Kind {
 // Area returns the sort of subject that problems of this kind have.
 func (k Kind) Area() Area { return kinds[k.rank()].area }
 
+// IsFault reports whether a problem of this kind means that work has failed or a machine is down, even
+// if it is only a notice. Other notices are about settings, load or maintenance.
+func (k Kind) IsFault() bool {
+	return slices.Contains([]Kind{JobFailing, TasksFailing, TasksFailed, PodFailing, PodSilent, StoreMembers}, k)
+}
+
 func (k Kind) rank() int {
 	return slices.IndexFunc(kinds, func(info kindInfo) bool { return info.kind == k })
 }
