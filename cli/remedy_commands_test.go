@@ -18,8 +18,10 @@ func TestRemedyCommandsAreValid(t *testing.T) {
 			continue
 		}
 		commands++
-		command = strings.TrimSuffix(command, " shows")
-		if strings.HasSuffix(command, " --rate") { // the user chooses the value
+
+		// The user chooses the duration and the rate.
+		command = strings.Replace(strings.TrimSuffix(command, " shows"), "DURATION", "1h", 1)
+		if strings.HasSuffix(command, " --rate") {
 			command += " 10/1m"
 		}
 		if _, err := cmdline.Normalize(commandsForTest(), words(command)); err != nil {

@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/internal/explain"
@@ -67,11 +68,11 @@ func action(terminal string, dashboard ...RemedyPart) Remedy {
 
 // command returns a belfry command line, with the arguments quoted for a shell.
 func command(name string, args ...string) string {
-	line := "belfry " + name
+	words := []string{"belfry", name}
 	for _, arg := range args {
-		line += " " + explain.ShellQuote(arg)
+		words = append(words, explain.ShellQuote(arg))
 	}
-	return line
+	return strings.Join(words, " ")
 }
 
 // optional returns a flag with its value, or nothing if the value is empty.
