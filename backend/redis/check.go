@@ -24,6 +24,8 @@ type serverInfo struct {
 	config      map[string]string // CONFIG GET values for checkedSettings
 	policy      string            // eviction policy; empty if the server allows no command that reports it
 	unavailable []string          // commands that the server refused to run
+
+	policyAccepted bool // the URL has unsafe=maxmemory-policy
 }
 
 // checkedSettings returns the settings that must be read with CONFIG GET because INFO may not
@@ -94,6 +96,7 @@ func (s *Store) serverInfos(ctx context.Context, settings []string) ([]serverInf
 			if s.layout.cluster {
 				f.node = n.addr
 			}
+			f.policyAccepted = s.settings.accepts("maxmemory-policy")
 			all = append(all, f)
 		}
 		return all, nil
@@ -140,10 +143,7 @@ func serverFindings(f serverInfo) []core.Finding {
 		found.Add(command, "the server does not allow this command, so some of its settings cannot be checked",
 			"allow the command (ACL SETUSER ... +info +config|get); if a hosted server has disabled it, check the settings manually")
 	}
-	if mayEvict(f.policy) {
-		problem, remedy := evictionRisk(f.policy)
-		found.Severe("maxmemory-policy", problem, remedy)
-	}
+	found = append(found, evictionFindings(f)...)
 	if r := f.info["role"]; r != "" && r != "master" {
 		found.Severe("role", "the server is a "+r+", so it rejects writes and its data may be stale",
 			"use the address of its primary, "+f.info["master_host"]+":"+f.info["master_port"])

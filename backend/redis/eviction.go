@@ -3,6 +3,9 @@ package redis
 import (
 	"fmt"
 	"strings"
+
+	"github.com/belfry-io/belfry/backend/internal/remote"
+	"github.com/belfry-io/belfry/core"
 )
 
 // unreportedPolicy is the placeholder for the policy of a server that answers INFO, but reports its
@@ -28,6 +31,22 @@ func evictionRisk(policy string) (problem, remedy string) {
 	}
 	return "the policy " + policy + " is unknown, so the server may evict jobs and claims when it runs out of memory",
 		"turn off eviction in the service's settings, or " + remedy
+}
+
+// evictionFindings reports a policy that may evict belfry's keys. A reported policy is severe even if
+// the user has accepted it, because a setting can fix it. No setting makes a server reveal a hidden
+// policy, so that finding is not severe once the user has accepted it.
+func evictionFindings(f serverInfo) []core.Finding {
+	var found remote.Findings
+	switch {
+	case f.policy == unreportedPolicy && f.policyAccepted:
+		found.Add("maxmemory-policy", "the policy is not reported, so belfry cannot check that the server never evicts jobs and claims",
+			"check in the service's settings that eviction is turned off")
+	case mayEvict(f.policy):
+		problem, remedy := evictionRisk(f.policy)
+		found.Severe("maxmemory-policy", problem, remedy)
+	}
+	return found
 }
 
 // A policyError reports that the server's eviction policy may delete belfry's keys.

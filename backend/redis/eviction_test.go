@@ -38,10 +38,11 @@ func TestUnknownEvictionPolicyIsRefused(t *testing.T) {
 	for _, tc := range []struct {
 		name, from, to, want string
 		args                 []string
+		severe               bool // after the user has accepted the policy
 	}{
-		{"another name", "allkeys-lru", "make-a-room", "make-a-room is unknown", nil},
-		{"only in CONFIG GET", "maxmemory_policy", "some_other_field", "allkeys-lru lets", nil},
-		{"hidden", "maxmemory_policy", "some_other_field", "not reported", []string{"--rename-command", "CONFIG", ""}},
+		{"another name", "allkeys-lru", "make-a-room", "make-a-room is unknown", nil, true},
+		{"only in CONFIG GET", "maxmemory_policy", "some_other_field", "allkeys-lru lets", nil, true},
+		{"hidden", "maxmemory_policy", "some_other_field", "not reported", []string{"--rename-command", "CONFIG", ""}, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -58,8 +59,8 @@ func TestUnknownEvictionPolicyIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer s.Close()
-			if f, _ := findingFor(check(t, s), "maxmemory-policy"); !f.Severe || !strings.Contains(f.Problem, tc.want) {
-				t.Errorf("the finding is %+v, want a severe one with %q", f, tc.want)
+			if f, _ := findingFor(check(t, s), "maxmemory-policy"); f.Severe != tc.severe || !strings.Contains(f.Problem, tc.want) {
+				t.Errorf("the finding is %+v, want one with %q and Severe set to %v", f, tc.want, tc.severe)
 			}
 		})
 	}
