@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/lastverified"
 )
 
 // A tokenCache holds the result of the latest read of all tokens.
@@ -17,6 +19,9 @@ type tokenCache struct {
 	reading chan struct{} // closed when the read in progress ends; nil if there is none
 	started int           // number of reads that have started
 	stored  int           // number of the read that returned tokens
+
+	verified map[tokenID]bool // the tokens that a client has used; a subset of tokens
+	outdated int              // number of the last read that may lack a revocation by this Scheduler
 }
 
 func (c *tokenCache) forget() {
@@ -27,11 +32,16 @@ func (c *tokenCache) forget() {
 
 // validTokens returns the tokens that were valid a moment ago and that match. If there are none, it
 // asks the store, so that a new token works at once. Only one read is in flight at a time.
+//
+// If ctx has the mark of package lastverified, validTokens never asks the store.
 func (s *Scheduler) validTokens(ctx context.Context, match func(*storedToken) bool) ([]Token, error) {
 	c := &s.tokens
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
+	if lastverified.Is(ctx) {
+		return c.verifiedTokens(s.clock.StoreTime().Time(), match), nil
+	}
 	before := c.started
 	for {
 		current := c.stored > before // the tokens come from a read that began during this call
@@ -43,6 +53,7 @@ func (s *Scheduler) validTokens(ctx context.Context, match func(*storedToken) bo
 			}
 			if c.tokens[i].Valid(now) && match(&c.tokens[i]) {
 				found = append(found, c.tokens[i].Token)
+				c.noteVerified(&c.tokens[i])
 			}
 		}
 		if current || len(found) > 0 {
@@ -86,6 +97,7 @@ func (s *Scheduler) refreshTokens(ctx context.Context) error {
 		c.tokens = all
 		c.until = sent + tokenRecheck
 		c.stored = c.started
+		c.pruneVerified()
 	}
 	return err
 }

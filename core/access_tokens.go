@@ -149,6 +149,7 @@ func (s *Scheduler) RevokeToken(ctx context.Context, name string) error {
 			}
 			return nil
 		})
+		s.tokens.noteRevoked(name) // even a failed write may have been applied
 	}
 	s.tokens.forget()
 	if err != nil {

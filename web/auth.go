@@ -22,6 +22,8 @@ type user struct {
 	access    core.Access
 	revocable bool       // the access comes from named tokens
 	token     core.Token // the named token whose secret the client has sent, if any
+
+	unconfirmed bool // the store has not responded, so the access is that of an earlier request
 }
 
 // A credentialsError reports why a request is not authenticated.
@@ -88,7 +90,11 @@ func (a *api) authenticate(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		u, err := a.identify(r)
+		identify := a.identify
+		if r.URL.Path == pathMetrics {
+			identify = a.identifyScraper
+		}
+		u, err := identify(r)
 		if err != nil {
 			if unauthenticated(err) {
 				w.Header().Set("WWW-Authenticate", "Bearer")
@@ -130,7 +136,7 @@ func (a *api) watchAccess(r *http.Request, access core.Access, cancel context.Ca
 // requiresAuth reports whether a path exposes or changes job data. The session endpoint is exempt,
 // because a client that signs in is not authenticated yet.
 func requiresAuth(path string) bool {
-	return path == "/metrics" || strings.HasPrefix(path, "/api/") && path != "/api/v1/session"
+	return path == pathMetrics || strings.HasPrefix(path, "/api/") && path != "/api/v1/session"
 }
 
 // identify returns the user of a request. It returns a [credentialsError] if the request is not

@@ -118,7 +118,7 @@ func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	a.routes(mux)
 	mux.HandleFunc("GET /healthz", healthy)
 	mux.HandleFunc("GET /readyz", a.ready)
-	mux.Handle("GET /metrics", a.serveMetrics(a.opts.Metrics.handler()))
+	mux.Handle("GET "+pathMetrics, a.serveMetrics())
 	mux.Handle("/", static(files))
 	return a.authenticate(withTraceContext(mux))
 }

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -85,33 +86,66 @@ func (m *Metrics) Collect(c chan<- prometheus.Metric) {
 	m.collector.Collect(c, collector.Options{PerJob: m.JobLabel})
 }
 
-// handler serves these metrics together with the Go runtime and process metrics.
-func (m *Metrics) handler() http.Handler {
+// timedMetrics is a [Metrics] with another limit on the wait for the store.
+type timedMetrics struct {
+	*Metrics
+
+	timeout time.Duration
+}
+
+func (m timedMetrics) Collect(c chan<- prometheus.Metric) {
+	m.collector.Collect(c, collector.Options{PerJob: m.JobLabel, Timeout: m.timeout})
+}
+
+// handler serves these metrics together with the Go runtime and process metrics. A scrape waits for the
+// store for at most timeout.
+func (m *Metrics) handler(timeout time.Duration) http.Handler {
 	r := prometheus.NewRegistry()
-	r.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(timedMetrics{m, timeout}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 4})
 }
 
-// serveMetrics passes a scrape to full if the user may view everything. Other users get only the gauges
-// of their queues, because the remaining metrics count the runs of all teams.
-func (a *api) serveMetrics(full http.Handler) http.HandlerFunc {
+const pathMetrics = "/metrics"
+
+// serveMetrics serves all metrics if the user may view everything. Other users get only the gauges of
+// their queues, because the remaining metrics count the runs of all teams.
+func (a *api) serveMetrics() http.HandlerFunc {
+	usual := a.opts.Metrics.handler(collector.ScrapeTimeout)
+	inOutage := a.opts.Metrics.handler(outageScrapeTimeout)
 	return func(w http.ResponseWriter, r *http.Request) {
 		u := userOf(r.Context())
+		full, timeout := usual, collector.ScrapeTimeout
+		if u.unconfirmed {
+			full, timeout = inOutage, outageScrapeTimeout
+		}
 		if u.access.AllowsAll(core.RoleViewer) {
 			full.ServeHTTP(w, r)
 			return
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), collector.ScrapeTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), timeout)
 		defer cancel()
-		queues, now, err := a.scopedQueues(ctx, u.access)
+		scoped, err := a.scopedMetrics(ctx, u.access)
 		if err != nil {
 			writeError(w, err)
 			return
 		}
 		registry := prometheus.NewRegistry()
-		registry.MustRegister(a.opts.Metrics.collector.OnlyQueues(queues, now))
+		registry.MustRegister(scoped)
 		promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 	}
+}
+
+// scopedMetrics returns the gauges of the queues that a scoped access may view. While the store is
+// down, it returns only the gauge that reports the outage.
+func (a *api) scopedMetrics(ctx context.Context, access core.Access) (prometheus.Collector, error) {
+	queues, now, err := a.scopedQueues(ctx, access)
+	switch {
+	case err == nil:
+		return a.opts.Metrics.collector.OnlyQueues(queues, now), nil
+	case errors.Is(err, core.ErrForbidden), clusterwatch.Responds(ctx, a.s):
+		return nil, err
+	}
+	return a.opts.Metrics.collector.OnlyOutage(), nil
 }
 
 // scopedQueues returns the queues that a scoped access may view, and the store's time.

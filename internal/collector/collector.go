@@ -1,6 +1,7 @@
 package collector
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -162,8 +163,11 @@ func (m *Collector) Describe(c chan<- *prometheus.Desc) {
 // timeout of ten seconds.
 const ScrapeTimeout = 8 * time.Second
 
-// Options selects the optional series.
-type Options struct{ PerJob bool }
+// Options configures one scrape.
+type Options struct {
+	PerJob  bool          // include the series of each job
+	Timeout time.Duration // 0 means ScrapeTimeout
+}
 
 // Collect sends all metrics. It omits the cluster-wide gauges while the store is unreachable.
 func (m *Collector) Collect(c chan<- prometheus.Metric, opts Options) {
@@ -173,6 +177,11 @@ func (m *Collector) Collect(c chan<- prometheus.Metric, opts Options) {
 	for _, v := range m.local() {
 		v.Collect(c)
 	}
+}
+
+// OnlyOutage returns a collector that reports nothing but that the store is down.
+func (m *Collector) OnlyOutage() prometheus.Collector {
+	return prometheus.CollectorFunc(func(c chan<- prometheus.Metric) { sendGauge(c, m.up, 0) })
 }
 
 // local returns the metrics that count this pod's events.
@@ -192,7 +201,7 @@ func (m *Collector) collectStore(from *source, c chan<- prometheus.Metric, opts 
 	s := from.reader.Scheduler
 	own := s.Handlers()
 	m.declare(own)
-	ctx, cancel := context.WithTimeout(context.Background(), ScrapeTimeout) //nolint:forbidigo // Collect has no context parameter
+	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(opts.Timeout, ScrapeTimeout)) //nolint:forbidigo // Collect has no context parameter
 	defer cancel()
 	var members sync.WaitGroup // without a quorum, the snapshot takes the whole timeout
 	defer members.Wait()

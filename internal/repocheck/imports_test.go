@@ -58,6 +58,7 @@ func rules() []rule {
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
 		readonly  = "internal/base/readonly"
+		verified  = "internal/base/lastverified"
 		termtext  = "internal/termtext"
 		textfile  = "internal/base/textfile"
 		timetext  = "internal/base/timetext"
@@ -68,7 +69,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", notifykey, "internal/base/prunetext", readonly, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -82,6 +83,7 @@ func rules() []rule {
 		{dir: notifykey},
 		{dir: "internal/base/prunetext"},
 		{dir: readonly},
+		{dir: verified},
 		{dir: timetext},
 		{dir: topic},
 		{dir: watchgap},
@@ -119,7 +121,7 @@ func rules() []rule {
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", collector, watch, jobsyntax},
+			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", collector, verified, watch, jobsyntax},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
