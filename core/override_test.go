@@ -217,12 +217,13 @@ func TestHeldBacklogHasNoDrainTime(t *testing.T) {
 			_, known := queues[0].DrainTime()
 			return known
 		}
-		c.EnqueueBacklog(500, 0, core.Task{Group: "acme", GroupRate: core.Rate{Starts: 10, Per: time.Second}})
+		c.EnqueueBacklog(500, time.Second, core.Task{})
 		time.Sleep(15 * time.Second)
 		if !drains() {
 			t.Error("a shrinking backlog has no drain time")
 		}
 		c.Override(core.Override{Group: "acme", Hold: true})
+		c.EnqueueBacklog(1, 0, core.Task{Group: "acme"})
 		if drains() {
 			t.Error("a group on hold has a drain time")
 		}

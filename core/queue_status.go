@@ -85,17 +85,37 @@ type UnservedTasks struct {
 }
 
 // DrainTime estimates how long the pods need for the ready and waiting tasks at the current rates. It
-// returns false if the backlog is not shrinking, if a hold stops some of it, or if its size is unknown.
+// returns false if the backlog is not shrinking, if its size is unknown, or if the recent starts do not
+// predict its end. They do not if any task waits in a group, is on hold or is unserved, if the queue's
+// rate allows bursts, or if they have only filled idle workers.
 func (q *QueueStatus) DrainTime() (time.Duration, bool) {
 	backlog := float64(q.Ready + q.Waiting)
 	if backlog == 0 {
 		return 0, true
 	}
-	seconds := backlog / (q.Out - q.In)
-	if q.Out <= q.In || q.Held || q.GroupHeld || q.AtLeast || seconds > math.MaxInt32 {
+	out := q.Out
+	if !q.Rate.IsZero() { // the rate may be newer than some of the starts
+		out = min(out, float64(q.Rate.Starts)/q.Rate.Per.Seconds())
+	}
+	seconds := backlog / (out - q.In)
+	if out <= q.In || q.AtLeast || !q.startsSteadily() || seconds > math.MaxInt32 {
 		return 0, false
 	}
 	return time.Duration(math.Ceil(seconds)) * time.Second, true
+}
+
+// startsSteadily reports whether the whole backlog can be expected to start as fast as the recent tasks.
+func (q *QueueStatus) startsSteadily() bool {
+	switch {
+	case q.Held, q.GroupHeld, len(q.Unserved) > 0:
+		return false // some tasks do not start at all
+	case q.Waiting > 0:
+		return false // each group has its own limit and rate, and the slowest group ends last
+	case q.Rate.Per > time.Second:
+		return false // the permits of a whole period can be used at once
+	}
+	// If no more tasks have started than are running, none of them may have ended yet.
+	return q.Out*fleet.FlowSeconds > float64(q.Running)
 }
 
 // Queues returns the status of each queue that a pod serves or that tasks have used, sorted by name.

@@ -215,6 +215,44 @@ func TestHeavy_QueuesReportRatesAndTheEndOfABacklog(t *testing.T) {
 	})
 }
 
+func TestDrainTimeNeedsSteadyStarts(t *testing.T) {
+	const none = time.Duration(0)
+	for name, tc := range map[string]struct {
+		change func(*core.QueueStatus)
+		want   time.Duration
+	}{
+		"only ready tasks":       {func(*core.QueueStatus) {}, time.Minute},
+		"a growing backlog":      {func(q *core.QueueStatus) { q.In = 13 }, none},
+		"a task in a group":      {func(q *core.QueueStatus) { q.Waiting = 1 }, none},
+		"a hold":                 {func(q *core.QueueStatus) { q.Held = true }, none},
+		"lower bounds":           {func(q *core.QueueStatus) { q.AtLeast = true }, none},
+		"unserved tasks":         {func(q *core.QueueStatus) { q.Unserved = []core.UnservedTasks{{Handler: "old", Tasks: 1}} }, none},
+		"a rate with bursts":     {func(q *core.QueueStatus) { q.Rate = core.Rate{Starts: 120, Per: time.Minute} }, none},
+		"a new, lower rate":      {func(q *core.QueueStatus) { q.Rate = core.Rate{Starts: 7, Per: time.Second} }, 2 * time.Minute},
+		"a rate that is not hit": {func(q *core.QueueStatus) { q.Rate = core.Rate{Starts: 100, Per: time.Second} }, time.Minute},
+		"no task has ended":      {func(q *core.QueueStatus) { q.Running = 120 }, none},
+	} {
+		q := core.QueueStatus{Ready: 600, Running: 12, In: 2, Out: 12, Pods: 1}
+		tc.change(&q)
+		if got, known := q.DrainTime(); got != tc.want || known != (tc.want != none) {
+			t.Errorf("%s: got %v, %v; want %v", name, got, known, tc.want)
+		}
+	}
+}
+
+// The fast group accounts for nearly all starts, but the slow group needs eight minutes.
+func TestBacklogUnderGroupRatesHasNoDrainTime(t *testing.T) {
+	clustertest.WithDistantPods(t, 2, 8, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueBacklog(400, 0, core.Task{Group: "fast", GroupRate: core.Rate{Starts: 10, Per: time.Second}})
+		c.EnqueueBacklog(90, 0, core.Task{Group: "slow", GroupRate: core.Rate{Starts: 10, Per: time.Minute}})
+		time.Sleep(15 * time.Second)
+		q := queuesOf(c, c.Client())["default"]
+		if left, known := q.DrainTime(); known || q.Out <= q.In {
+			t.Errorf("%+v ends in %v", q, left)
+		}
+	})
+}
+
 // TestRelease_QueuesCountAMillionTasks mixes queues and states in the ranges that need samples.
 func TestRelease_QueuesCountAMillionTasks(t *testing.T) {
 	const total, groups = 1_000_000, 10_000

@@ -26,7 +26,7 @@ WAITING tasks are due and belong to a group. A count that ends in "+" is a lower
 
 - OLDEST: how long the oldest task that needs only a worker has been due.
 - IN/S, OUT/S: attempts that became due and that started, per second over the last 10 seconds.
-- DRAIN: the estimated time until no task is ready or waiting.
+- DRAIN: the estimated time until no task is due, or "-" if the recent starts do not predict it.
 - PODS: the live pods that serve the queue.
 
 Below the table, the command reports due tasks that no pod can run, with the remedy. They do not
