@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -69,6 +70,37 @@ func TestBusyQueuesComeFirst(t *testing.T) {
 	v.do("its task is gone", click(`.needs [data-do=bulk]`), see("1 task will be cancelled"), click("dialog .main"), closed,
 		see("0 due and 0 running in 2 queues"), wait(inOrder))
 	v.checkScriptErrors()
+}
+
+// TestIdleQueuesLeaveFailedTasksInSight uses queues that are empty, or whose only task is due later.
+func TestIdleQueuesLeaveFailedTasksInSight(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ empty, scheduled int }{{empty: 5}, {empty: 15}, {empty: 10, scheduled: 5}} {
+		t.Run(fmt.Sprintf("%d-%d", tc.empty, tc.scheduled), func(t *testing.T) {
+			t.Parallel()
+			v := newVisitor(t, web.Options{})
+			idle := tc.empty + tc.scheduled
+			for i := range idle {
+				task, err := v.s.Enqueue(t.Context(), core.Task{Handler: "work", Queue: fmt.Sprint("team-", i), At: time.Now().Add(time.Hour)})
+				if err == nil && i < tc.empty {
+					err = v.s.Delete(t.Context(), task.Job)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			if _, err := v.s.Enqueue(t.Context(), core.Task{Handler: "bad", ID: "invoice-7", AtMostOnce: true}); err != nil {
+				t.Fatal(err)
+			}
+			v.do("open", chromedp.EmulateViewport(1280, 720), navigate(v.base+"#/tasks"), see(fmt.Sprintf("in %d queues", idle+1)), see("bad~invoice-7"))
+			v.shot(fmt.Sprintf("idle-queues-%d-%d", tc.empty, tc.scheduled))
+			if bottom := evaluate[float64](v, `document.querySelector(".tasks > li").getBoundingClientRect().bottom`); bottom > 720 {
+				t.Fatalf("the failed task ends %v pixels from the top of the window", bottom)
+			}
+			v.do("unfold the idle queues", click("details.rest > summary"), see("team-4"))
+			v.checkScriptErrors()
+		})
+	}
 }
 
 // TestRetryNow starts the next attempt of a task an hour before its retry is due.

@@ -18,27 +18,36 @@ export function record(queues) {
 	const time = now();
 	for (const q of queues) {
 		const kept = (history.get(q.name) || []).filter(s => s.time > time - maxWindow);
-		history.set(q.name, [...kept, { time, depth: q.ready + q.waiting, out: q.out, busy: total([q], ...states) > 0 || q.out > 0 }]);
+		history.set(q.name, [...kept, { time, depth: q.ready + q.waiting, out: q.out, busy: total([q], 'ready', 'waiting', 'running', 'retrying') > 0 || q.out > 0 }]);
 	}
 }
 
-// isBusy reports whether a queue has had unfinished or failed tasks in any sample of its chart. A queue
+// isBusy reports whether a queue has had work in any sample of its chart. A queue
 // that empties between bursts therefore keeps its position in the list.
 const isBusy = q => history.get(q.name).some(s => s.busy);
 
-// With more than this many queues, the idle ones are folded away.
+// Up to this many idle queues have their full rows when they are unfolded.
 const fewQueues = 6;
 
 export function overview(queues, view) {
 	if (!queues.length) return h('p.lead', 'Counts need a token whose scope names a queue.');
-	const shown = q => queues.length <= fewQueues || q.name === view.queue || q.rate || isBusy(q);
+	const shown = q => q.name === view.queue || q.rate || isBusy(q);
 	const idle = queues.filter(q => !shown(q)), due = total(queues, 'ready', 'waiting');
 	return [
 		h('p.lead', `${count(due, queues)} due and ${count(total(queues, 'running'), queues)} running in ${plural(queues.length, 'queue')}`),
 		h('ul.needs', { 'aria-label': 'Problems' }, queues.map(q => q.problems.map(p => problem(q, p)))),
 		h('ul.queues', { 'aria-label': 'Queues' }, queues.filter(shown).sort((a, b) => isBusy(b) - isBusy(a)).map(q => queue(q, view))),
-		idle.length > 0 && h('details.rest', { 'data-k': 'idle' }, h('summary', plural(idle.length, 'idle queue')), h('p.soft', idle.map((q, i) => [i > 0 && ', ', h('a', { href: tasksLink({ queue: q.name }) }, q.name)]))),
+		idle.length > 0 && idleQueues(idle, view),
 	];
+}
+
+// idleQueues folds away the queues without work, so that the list of tasks stays in sight.
+function idleQueues(idle, view) {
+	const failing = idle.filter(q => q.failed > 0).length;
+	const name = (q, i) => [i > 0 && ', ', h('a', { href: tasksLink({ queue: q.name }) }, q.name), q.failed > 0 && ` (${count(q.failed, [q])} failed)`];
+	return h('details.rest', { 'data-k': 'idle' },
+		h('summary', plural(idle.length, 'idle queue'), failing > 0 && `, ${failing} with failed tasks`),
+		idle.length > fewQueues ? h('p.soft', idle.map(name)) : h('ul.queues', { 'aria-label': 'Idle queues' }, idle.map(q => queue(q, view))));
 }
 
 function problem(q, p) {
