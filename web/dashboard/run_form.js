@@ -4,6 +4,7 @@ import { h, api, json, path, jobNames, sentence } from './lib.js';
 import { ask, field, toast } from './dialog.js';
 import { can, jobTarget } from './access.js';
 import { about } from './params.js';
+import { downstreamNote } from './downstream.js';
 
 // An input has the name of the field in the server's errors.
 const nameOf = param => 'params.' + param.name;
@@ -61,6 +62,7 @@ export async function askToRun(list, repeated, done) {
 	const removed = [...earlier.keys()].filter(name => !params.some(param => param.name === name));
 	const payload = definition?.payload === undefined ? '' : JSON.stringify(definition.payload, null, 2);
 	const mayChangePayload = definition && !params.length && can('run_with_payload', jobTarget(list[0], definition));
+	const downstream = await downstreamNote(list, definition);
 
 	// If the request fails for some jobs, the next click starts only those.
 	const started = new Map();
@@ -69,6 +71,7 @@ export async function askToRun(list, repeated, done) {
 		join?.missing?.length > 0 && h('p.late', `This run does not wait for ${join.missing.join(', ')}.`),
 		removed.length > 0 && h('p.late', `The earlier run also set ${removed.join(', ')}, which the job no longer has.`),
 		inputs,
+		downstream,
 		mayChangePayload && h('details', h('summary', 'Use a different payload'), field('Payload for this run only', 'payload', { rows: 5, spellcheck: 'false' }, 'textarea', payload)),
 	], 'Run now', async form => {
 		const body = bodyOf(form, params, payload);

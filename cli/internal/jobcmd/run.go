@@ -31,6 +31,9 @@ cancel the run.
 --payload runs the job with a different payload. That run is stored as a task, so it does not
 wait for the job's other runs.
 
+Every manual run starts the job's downstream jobs, which get their default values. A note on standard
+error names them.
+
 With --follow, the exit code is 0 if the run succeeded, 4 if it failed, timed out, was cancelled or
 was lost, and 5 if it had not ended when --for elapsed. Exit codes 1, 2 and 3 have their usual
 meanings. If the command exits with 1, 2 or 3, a run was started only if the command printed a trigger,
@@ -65,13 +68,16 @@ func runNow(env *cmdutil.Env, c *cli.Context) error {
 		if err != nil {
 			return cmdutil.WithNotFoundHint(cmdutil.WithFlagNames(c, err))
 		}
+		forPeople := c.String(cmdutil.FlagOutput) == output.FormatTable
+		if forPeople || !follow {
+			err = env.Print(c, trigger, func(w io.Writer) { fmt.Fprintln(w, "triggered", output.Cell(trigger.String())) })
+		}
+		if forPeople {
+			noteDownstream(ctx, env.Stderr, s, c.Args().First())
+		}
 		if follow {
-			if c.String(cmdutil.FlagOutput) == output.FormatTable {
-				fmt.Fprintln(env.Stdout, "triggered", output.Cell(trigger.String()))
-			}
 			return followRun(env, c, s, trigger)
 		}
-		err = env.Print(c, trigger, func(w io.Writer) { fmt.Fprintln(w, "triggered", output.Cell(trigger.String())) })
 		env.Hint("check the outcome with belfry runs %s, or use --follow to wait for it", output.ShellWord(trigger.Job))
 		return err
 	})
