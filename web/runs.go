@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/why"
 )
@@ -84,13 +85,13 @@ type explanation struct {
 
 // why serves the same explanation of a fire time as "belfry why".
 func (q *request) why() (any, error) {
-	source := q.api.snapshots.of(q.Context()).reader
-	facts, err := why.Gather(q.Context(), source, q.trigger())
+	scopedArchive := rpc.Reader(&rpc.Local{Scheduler: q.api.s, Archive: q.api.opts.Archive})
+	query := why.Query{Trigger: q.trigger(), Archive: scopedArchive, Plain: true}
+	explained, err := query.Explain(q.Context(), q.api.snapshots.of(q.Context()).reader)
 	if err != nil {
 		return nil, err
 	}
-	facts.Plain = true
-	e := &explanation{Explanation: *facts.Explain()}
+	e := &explanation{Explanation: *explained}
 	if e.Outcome != nil {
 		e.OutputSpans = termtext.Spans(explain.Tail(e.Outcome.Output, e.Outcome.Wrote))
 		e.ErrorSpans = termtext.Spans(e.Outcome.Error)

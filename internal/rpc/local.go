@@ -38,13 +38,10 @@ type whySource struct{ *Local }
 
 func (s whySource) Store() core.Store { return s.Backend }
 
-// Explain reports why a trigger ran or did not run. See [why.Gather].
+// Explain reports why a trigger ran or did not run. See [why.Query.Explain].
 func (l *Local) Explain(ctx context.Context, t core.Trigger) (*why.Explanation, error) {
-	facts, err := why.Gather(ctx, whySource{l}, t)
-	if err != nil {
-		return nil, err
-	}
-	return facts.Explain(), nil
+	query := why.Query{Trigger: t, Archive: Reader(l)}
+	return query.Explain(ctx, whySource{l})
 }
 
 // A Pong is the store's response to an empty write.

@@ -16,6 +16,8 @@ import (
 type Facts struct {
 	Plain bool // omit session IDs and tokens from the text; the Explanation still has them as fields
 
+	archiveNotes []string // why the archive has not supplied the outcome, if it was searched
+
 	now          time.Time
 	job          core.JobStatus
 	fire         time.Time // zero if the job has no fire time to explain
@@ -76,6 +78,7 @@ func Gather(ctx context.Context, s Source, asked core.Trigger) (*Facts, error) {
 		if err := f.findIncident(ctx, s); err != nil {
 			return nil, err
 		}
+		f.findArchived(ctx, s)
 	}
 	f.findBackfill()
 	f.locateInSchedule()

@@ -156,6 +156,11 @@ func (f *Facts) explainAbsence(e *Explanation) {
 		oldest := f.job.Recent[kept-1]
 		e.add("history", "the history goes back to %s and holds %d outcomes (set by keep); earlier fire times are only counted", explain.Instant(oldest.Fire), kept)
 	}
+	if !f.historyCovers() {
+		for _, note := range f.archiveNotes {
+			e.add("archive", "%s", note)
+		}
+	}
 }
 
 // historyCovers reports whether the job's history reaches back to the fire time. It does if no

@@ -2,16 +2,20 @@ package runscmd
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
+	"github.com/belfry-io/belfry/internal/rpc"
+	"github.com/belfry-io/belfry/internal/why"
 )
 
 // NewWhy returns the "why" command.
@@ -25,7 +29,8 @@ claim it and in what order, which pod claimed it, what it is waiting for, and it
 
 TIME is a fire time as shown by belfry runs. The form JOB@TIME is also accepted. Without TIME, the
 command explains an overdue fire time. If none is overdue, the command uses the most recently
-processed fire time, or else the next fire time. JOB can also be the ID of a task.
+processed fire time, or else the next fire time. JOB can also be the ID of a task. If the store no
+longer has the outcome of TIME, the command searches the archive.
 
 For a job that requires upstream jobs, the command also shows which of them are missing, and why.
 TIME can then be the fire time of the latest upstream run.
@@ -33,7 +38,7 @@ TIME can then be the fire time of the latest upstream run.
   belfry why backup
   belfry why backup 2026-01-02T03:00:00Z
   belfry why backup --output json`,
-		Flags:  cmdutil.GlobalFlags(),
+		Flags:  cmdutil.JoinFlags([]cli.Flag{cmdutil.ArchiveFlag()}, cmdutil.GlobalFlags()),
 		Action: env.Action(runWhy),
 	}
 }
@@ -43,11 +48,15 @@ func runWhy(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	chosen, err := env.OpenArchive(c)
+	if err != nil {
+		return err
+	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		if requested.Fire.IsZero() {
 			requested = explain.ResolveRun(ctx, s, requested.Job)
 		}
-		e, err := s.Explain(ctx, requested)
+		e, err := explainWith(ctx, s, chosen, requested)
 		if err != nil {
 			return cmdutil.WithNotFoundHint(err)
 		}
@@ -58,6 +67,29 @@ func runWhy(env *cmdutil.Env, c *cli.Context) error {
 			}
 		})
 	})
+}
+
+// explainWith explains a fire time using the archive that the user has chosen, which may be nil.
+func explainWith(ctx context.Context, s client.Client, chosen *archive.Archive, t core.Trigger) (*why.Explanation, error) {
+	if chosen == nil {
+		return s.Explain(ctx, t)
+	}
+	if local, ok := s.(*rpc.Local); ok {
+		local.Archive = chosen
+		return s.Explain(ctx, t)
+	}
+
+	// A server searches only its own archives.
+	e, err := s.Explain(ctx, t)
+	lacksRun := errors.Is(err, core.ErrNotFound) || err == nil && e.Outcome == nil && e.Run == nil
+	if !lacksRun {
+		return e, err
+	}
+	query := why.Query{Trigger: t, Archive: chosen}
+	if archived, searchErr := query.ExplainArchived(ctx, time.Now()); archived != nil || searchErr != nil {
+		return archived, searchErr
+	}
+	return e, err
 }
 
 // whyArguments parses "JOB" or "JOB TIME". It does not split "JOB@TIME", which may be a job's ID.
