@@ -156,7 +156,7 @@ func isUnusual(spec *jobdef.Spec, state *step.State) bool {
 	if state.Mode == step.ModeDeleted {
 		return len(state.Runs) > 0
 	}
-	if spec.Problem != nil || spec.RemovedAt != 0 || state.IrregularFailure != nil {
+	if spec.Problem != nil || spec.RemovedAt != 0 || state.CurrentIrregularFailure() != nil {
 		return true
 	}
 	hasBacklog := len(state.Backfills)+len(state.Rollouts)+len(state.Join.LatestRound(spec)) > 0 || state.HasOutbox()

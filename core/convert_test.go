@@ -181,7 +181,7 @@ func TestCounterpartsHaveTheSameConstants(t *testing.T) {
 // Backends and other programs decode the entries of a history as an Outcome.
 func TestStoredOutcomeDecodesAsAnOutcome(t *testing.T) {
 	stored := filled[step.Outcome]()
-	stored.Cause = step.CauseManual
+	stored.Cause, stored.Work = step.CauseManual, step.CustomWork
 	stored.Attempts[0].Snoozed = false // only its kind marks a snoozed attempt in the store
 	var got Outcome
 	if err := json.Unmarshal(step.EncodeBrief(stored), &got); err != nil || got != publicOutcome(*stored) {

@@ -128,7 +128,8 @@ func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error
 				Remedy:  "create another job and delete this one",
 			}
 		}
-		return step.Event{Type: step.EventPut, Job: j.internal(), Source: step.PutSource{Name: spec.Source}}, j.Validate()
+		source := step.PutSource{Name: spec.Source, RemovedAt: spec.RemovedAt}
+		return step.Event{Type: step.EventPut, Job: j.internal(), Source: source}, j.Validate()
 	}
 	return s.request(ctx, req)
 }
@@ -316,7 +317,8 @@ func (s *Scheduler) EndBackfills(ctx context.Context, id string) ([]Fill, error)
 	return req.backfills, nil
 }
 
-// Cancel cancels the active run for trigger t. It returns [ErrNotFound] if t has no active run.
+// Cancel cancels the active run for trigger t. If t is the job's [JobStatus.IrregularFailure], Cancel
+// dismisses that failure instead. It returns [ErrNotFound] if t is neither.
 //
 // A waiting run is cancelled immediately. If the run has started, the handler's context is
 // cancelled with the cause [ErrCancelled]. The run's outcome is [Cancelled], unless the handler

@@ -67,9 +67,10 @@ type JobStatus struct {
 	// A success for the same or a later time ends the streak. It is nil if there are no such failures.
 	FailureStreak *FailureStreak `json:"failure_streak,omitempty"`
 
-	// IrregularFailure is the latest failed run with custom parameter values or for a past time,
-	// without its output. It is nil after a week, or once a manual run or a backfill has succeeded for
-	// the same or a later time. A run with custom values does not make up for a failed backfill.
+	// IrregularFailure is the latest failed backfill of a past time or else the latest failed run with
+	// custom parameter values, without its output. Its Nominal is a time whose backfill is still missing.
+	// The field is nil once the runs have been repeated successfully, a manual run with the default
+	// values has succeeded, or [Scheduler.Cancel] has dismissed the failure.
 	IrregularFailure *Outcome `json:"irregular_failure,omitempty"`
 
 	// LastSuccess is the time at which the job's [RegularWork] last succeeded, or zero if it never has.

@@ -65,7 +65,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	}
 	status.FailureStreak = failureStreakOf(spec, state)
 	status.PodFailure = podFailureOf(spec, state, status.FailureStreak)
-	status.IrregularFailure = irregularFailureOf(spec, state, now)
+	status.IrregularFailure = irregularFailureOf(spec, state)
 	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
 	status.LastSuccess = state.LastSuccess().Time()
 	status.SuccessTimer = state.SuccessTimer(spec).Time()
@@ -174,15 +174,15 @@ func podFailureOf(spec *jobdef.Spec, state *step.State, streak *FailureStreak) *
 	return failure
 }
 
-func irregularFailureOf(spec *jobdef.Spec, state *step.State, now clock.Micros) *Outcome {
-	f := state.CurrentIrregularFailure(now)
+func irregularFailureOf(spec *jobdef.Spec, state *step.State) *Outcome {
+	f := state.CurrentIrregularFailure()
 	if f == nil {
 		return nil
 	}
 	o := latestRunOf(spec, &f.PodFailure)
-	o.Work, o.Nominal, o.Cause = Work(f.Work), f.For.Time(), CauseManual
+	o.Work, o.Cause = Work(f.Work()), CauseManual
 	if o.Work == PastWork {
-		o.Cause = CauseBackfill
+		o.Cause, o.Nominal = CauseBackfill, f.Times[len(f.Times)-1].Time()
 	}
 	return &o
 }

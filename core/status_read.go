@@ -109,7 +109,6 @@ func (s *Scheduler) addDetails(ctx context.Context, status *JobStatus, state *st
 				// The end of a skipped range may have been undone.
 				o.Count = r.Count
 				o.Through = r.Through
-				o.Work = step.Work(r.Work)
 				*r = publicOutcome(o)
 			}
 		}

@@ -2,7 +2,7 @@ package core
 
 import "github.com/belfry-io/belfry/core/internal/step"
 
-// A Work tells whether a run does its job's regular work. Only such runs affect
+// A Work specifies whether a run does its job's regular work. Only such runs affect
 // [JobStatus.FailureStreak], [JobStatus.LastSuccess] and [LabelSuccessWithin]. Every run starts the
 // job's downstream jobs, whatever its Work.
 type Work uint8
@@ -13,7 +13,8 @@ const (
 	RegularWork Work = iota
 
 	// CustomWork is done by a run with a custom payload, or with other parameter values than the
-	// defaults. For a job that only runs manually, any parameter values are regular.
+	// defaults. For a job that only runs manually, any parameter values are regular. A run with a
+	// custom payload is a task of its own, so only the original job's status marks it.
 	CustomWork
 
 	// PastWork is done by a backfilled run, or a run downstream of one, for a time before the job's

@@ -27,7 +27,8 @@ runs by fire time, as shown by belfry job get. --backfills stops backfills in pr
 more triggers. --all cancels all runs and also stops backfills.
 
 A waiting run is cancelled immediately. For a running handler, the pod cancels the handler's
-context. If the handler still succeeds, the run counts as succeeded.
+context. If the handler still succeeds, the run counts as succeeded. --run also dismisses the failed
+run that a job-run-failed problem names.
 
   belfry job cancel backup
   belfry job cancel backup --run 2026-01-02T03:00:00Z --reason "wrong database"
@@ -46,7 +47,7 @@ context. If the handler still succeeds, the run counts as succeeded.
 // A cancellation is the result of cancelling one run or one backfill.
 type cancellation struct {
 	Job    string    `json:"job"`
-	Change string    `json:"change"` // cancelled, cancelling, over, backfill-ended
+	Change string    `json:"change"` // cancelled, cancelling, over, dismissed, backfill-ended
 	Fire   time.Time `json:"fire"`   // fire time of the run, or the next fire time of the backfill
 	Remark string    `json:"remark"`
 }
@@ -174,12 +175,14 @@ func (x *canceller) only(ctx context.Context, status *core.JobStatus) error {
 func (x *canceller) named(ctx context.Context, status *core.JobStatus, times []time.Time) error {
 	var errs []error
 	for _, t := range times {
-		r := findRun(status.Pending, t)
-		if r == nil {
+		switch r, failure := findRun(status.Pending, t), status.IrregularFailure; {
+		case r != nil:
+			errs = append(errs, x.run(ctx, r))
+		case failure != nil && hasFireTime(failure, t):
+			errs = append(errs, x.dismiss(ctx, failure))
+		default:
 			errs = append(errs, x.notLive(status, t))
-			continue
 		}
-		errs = append(errs, x.run(ctx, r))
 	}
 	return errors.Join(errs...)
 }
@@ -199,10 +202,23 @@ func findRun(runs []core.RunStatus, t time.Time) *core.RunStatus {
 	return near
 }
 
+func hasFireTime(o *core.Outcome, t time.Time) bool {
+	return o.Fire.Equal(t) || o.Fire.Truncate(time.Millisecond).Equal(t)
+}
+
+// dismiss ends the problem of a failed run that was not the job's regular work.
+func (x *canceller) dismiss(ctx context.Context, failure *core.Outcome) error {
+	if err := x.s.Cancel(ctx, failure.Trigger, x.reason); err != nil {
+		return err
+	}
+	x.add("dismissed", failure.Fire, "its failure is no longer reported")
+	return nil
+}
+
 // notLive returns an error that explains why there is no live run with fire time t.
 func (x *canceller) notLive(status *core.JobStatus, t time.Time) error {
 	for _, o := range status.Recent {
-		if o.Fire.Equal(t) || o.Fire.Truncate(time.Millisecond).Equal(t) {
+		if hasFireTime(&o, t) {
 			return fmt.Errorf("the run of job %q with fire time %s already ended at %s; its outcome was %q", x.job, explain.UTC(t), explain.UTC(o.Ended), o.Kind)
 		}
 	}

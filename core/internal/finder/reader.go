@@ -44,7 +44,10 @@ func (j *Job) SetRecord(rec *storetype.Record, state *step.State) {
 func (j *Job) IsChore() bool { return j.State.Idle() || j.Spec.WaitsInLane() }
 
 // PreviousRunFailed reports whether the job has failed since its latest success.
-func (j *Job) PreviousRunFailed() bool { return j.State.FailureStreak(j.Spec).Count > 0 }
+func (j *Job) PreviousRunFailed() bool {
+	recent := j.State.Recent // the streak omits the runs with custom values
+	return j.State.FailureStreak(j.Spec).Count > 0 || len(recent) > 0 && recent[len(recent)-1].Kind.IsFailure()
+}
 
 // A reader holds what one goroutine needs to select and decode records.
 type reader struct {

@@ -71,6 +71,7 @@ func OutcomeOf(spec *jobdef.Spec, ended *EndedRun, pod func(session string) stri
 		Attempt:  ended.Run.Attempt,
 		Token:    ended.Run.Token,
 		Cause:    ended.Run.Cause,
+		Work:     ended.Work,
 		Session:  ended.Session,
 		Started:  ended.Start.Time(),
 		Ended:    ended.End.Time(),

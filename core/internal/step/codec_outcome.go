@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type outcomeJSON struct {
 	Attempt   int    `json:"attempt,omitempty"`
 	Token     uint64 `json:"token,omitempty"`
 	Cause     string `json:"cause"`
+	Work      string `json:"work,omitempty"` // empty for RegularWork
 	Pod       string `json:"pod,omitempty"`
 	Session   string `json:"session,omitempty"`
 	Started   string `json:"started,omitempty"`
@@ -74,6 +76,10 @@ func EncodeBrief(o *Outcome) []byte {
 }
 
 func outcomeToJSON(o *Outcome) outcomeJSON {
+	work := ""
+	if o.Work != RegularWork {
+		work = o.Work.String()
+	}
 	return outcomeJSON{
 		Job:      o.Job,
 		Fire:     clock.InstantText(o.Fire),
@@ -84,6 +90,7 @@ func outcomeToJSON(o *Outcome) outcomeJSON {
 		Attempt:  o.Attempt,
 		Token:    o.Token,
 		Cause:    o.Cause.String(),
+		Work:     work,
 		Pod:      o.Pod,
 		Session:  o.Session,
 		Started:  clock.InstantText(o.Started),
@@ -137,11 +144,13 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 	attempts, err := attemptsFromJSON(e.Attempts)
 	kindErr := kind.UnmarshalText([]byte(e.Kind))
 	causeErr := cause.UnmarshalText([]byte(e.Cause))
-	if err := errors.Join(err, at.Err, kindErr, causeErr); err != nil {
+	work, workErr := ParseWork([]byte(cmp.Or(e.Work, RegularWork.String())))
+	if err := errors.Join(err, at.Err, kindErr, causeErr, workErr); err != nil {
 		return Outcome{}, false, fmt.Errorf("cannot decode an outcome of job %q: %w", e.Job, err)
 	}
 	o.Kind = kind
 	o.Cause = cause
+	o.Work = work
 	o.Attempts = attempts
 	return o, e.Truncated, nil
 }

@@ -52,6 +52,7 @@ func appendJSONState(b []byte, state *State) []byte {
 	b = fastjson.AppendList(b, `,"acts":`, state.RequestIDs, appendRequestID)
 	b = fastjson.AppendList(b, `,"by":`, state.Audit, appendAuditEntry)
 	b = appendRecents(b, `,"o":`, state.Recent)
+	b = appendWorks(b, `,"ow":`, state.Recent)
 	b = appendCounts(append(b, `,"n":`...), &state.Counts)
 	b = appendStreak(b, `,"fs":`, &state.streak)
 	if state.IrregularFailure != nil {
@@ -143,7 +144,7 @@ func appendAuditEntry(b []byte, entry *auditEntry) []byte {
 
 // appendRecents appends the recent outcomes, oldest first. Each outcome is an array:
 //
-//	[fire, kind, late, took, session, text, attempt, count, through, work]
+//	[fire, kind, late, took, session, text, attempt, count, through]
 //
 // Trailing default values are omitted, so an ordinary success is as short as [5000,1,3,12].
 //
@@ -159,7 +160,6 @@ func appendAuditEntry(b []byte, entry *auditEntry) []byte {
 //   - count defaults to 1.
 //   - through is the exact end of a skipped range, in milliseconds after fire. The default, null,
 //     means that the outcome is not a range.
-//   - work is a [Work]. The default is 0.
 //
 // Both late and took are truncated to whole milliseconds. A decoded start time is therefore
 // accurate to within 1 ms, and a decoded end time to within 2 ms.
@@ -199,14 +199,11 @@ const (
 	recentAttempt
 	recentCount
 	recentThrough
-	recentWork
 )
 
 // lastField returns the position of the last field that differs from its default.
 func (o *RecentOutcome) lastField() int {
 	switch {
-	case o.Work != RegularWork:
-		return recentWork
 	case o.Through != 0:
 		return recentThrough
 	case o.Count != 1:
@@ -242,8 +239,6 @@ func (o *RecentOutcome) appendField(b []byte, position int) []byte {
 		return strconv.AppendInt(b, int64(o.Attempt), 10)
 	case recentCount:
 		return strconv.AppendInt(b, int64(o.Count), 10)
-	case recentWork:
-		return strconv.AppendUint(b, uint64(o.Work), 10)
 	case recentThrough:
 		if o.Through != 0 {
 			return fastjson.AppendThousandths(b, int64(o.Through-o.Fire))

@@ -24,6 +24,7 @@ type decoder struct {
 	attempts  []runAttempt // earlier attempts, not yet attached to their runs
 	origins   []runOrigin
 	params    []storedParams
+	works     storedWorks
 	extension *extension
 }
 
@@ -69,6 +70,7 @@ func decodeJSONState(b []byte) (State, error) {
 	for i := range d.params {
 		d.params[i].attach(&state)
 	}
+	d.works.attach(state.Recent)
 
 	if d.Err() == nil && state.Format < 1 {
 		d.Fail("the field is missing")
@@ -170,6 +172,8 @@ func (d *decoder) detachedField(state *State, name []byte) {
 		d.origins = decodeList(d, simswitch.StoredRuns, 0, (*decoder).origin)
 	case "pv":
 		d.params = *decodeJSON[[]storedParams](d)
+	case "ow":
+		d.works = *decodeJSON[storedWorks](d)
 	case "ext":
 		d.extension = decodeJSON[extension](d)
 	default:
@@ -310,8 +314,6 @@ func (d *decoder) recent() RecentOutcome {
 			if !d.Null() {
 				through = o.Fire + d.millis()
 			}
-		case recentWork:
-			o.Work = Work(d.Uint(math.MaxUint8)) //nolint:gosec // Uint checks the range
 		default:
 			d.Raw()
 		}

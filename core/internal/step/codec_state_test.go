@@ -85,6 +85,9 @@ func TestStateFields(t *testing.T) {
 	eachField(t, reflect.TypeFor[State](), func(v reflect.Value) State {
 		st := v.Interface().(State) //nolint:forcetypeassert // by construction
 		st.Format = 1
+		for i := range st.Recent {
+			st.Recent[i].Work = RegularWork // the compact form is for tasks, which have no other work
+		}
 		return st
 	})
 	eachField(t, reflect.TypeFor[Run](), func(v reflect.Value) State {

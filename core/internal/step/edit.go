@@ -55,7 +55,7 @@ func (s *stepper) put(event *Event) bool {
 	}
 
 	next := jobdef.NewSpec(j, s.nextRev())
-	next.Source = event.Source.Name
+	next.Source, next.RemovedAt = event.Source.Name, event.Source.RemovedAt
 	next.Expires = true
 	next.KeyFire = s.inheritedKeyFire(next)
 	return s.define(next, event)
@@ -246,7 +246,7 @@ func (s *stepper) resumeAt(t clock.Micros) {
 // updateSource records which job file the definition comes from. It is called when a put changes
 // nothing else.
 func (s *stepper) updateSource(source *PutSource) {
-	unchanged := s.spec.Source == source.Name && s.spec.RemovedAt == 0
+	unchanged := s.spec.Source == source.Name && s.spec.RemovedAt == source.RemovedAt
 	if source.Name == "" || unchanged {
 		return
 	}

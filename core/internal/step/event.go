@@ -125,10 +125,11 @@ const (
 
 // PutSource holds the options of a put that are not part of the definition.
 type PutSource struct {
-	Name     string
-	Past     bool      // store a one-off job as finished if its time has passed
-	Progress *Progress // initial progress; used only if the put creates the job
-	Paused   *Paused   // if not nil, pause the job
+	Name      string
+	RemovedAt clock.Micros // an edit keeps jobdef.Spec.RemovedAt, because the file still lacks the job
+	Past      bool         // store a one-off job as finished if its time has passed
+	Progress  *Progress    // initial progress; used only if the put creates the job
+	Paused    *Paused      // if not nil, pause the job
 }
 
 // A Paused value records why a job is paused, when the pause began and when it ends.

@@ -90,6 +90,12 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 		f.step(Event{Type: EventDelivery, Delivery: d})
 		if round == 20 { // the queue is already full
 			f.st.Checkpoint = &Checkpoint{Token: f.st.Token, Data: make([]byte, MaxCheckpoint)}
+			f.st.Counts.Fires++
+			f.st.Counts.Failed++
+			f.st.IrregularFailure = &IrregularFailure{
+				PodFailure: PodFailure{Fire: clock.MaxInstant, Kind: Failed, Error: strings.Repeat("\x00", maxBriefText)},
+				Times:      slices.Repeat([]clock.Micros{f.env.Now}, maxFailedTimes),
+			}
 		}
 		f.finishAll(func(r *Run) OutcomeKind { return []OutcomeKind{Failed, Succeeded}[r.Attempt-1] })
 		if round%4 == 0 {

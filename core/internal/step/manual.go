@@ -145,7 +145,7 @@ func (s *stepper) canStartBackfillRun() bool {
 }
 
 // cancel cancels the run with the given fire time. A waiting run ends immediately. A claimed run is
-// marked, so that its pod cancels the handler.
+// marked, so that its pod cancels the handler. A failed run that is reported apart is dismissed.
 func (s *stepper) cancel(fire clock.Micros, reason string) {
 	if fire == s.state.Cursor && s.state.QueuedInGroup(s.spec, s.env.Now) {
 		s.add(CauseSchedule)
@@ -168,7 +168,7 @@ func (s *stepper) cancel(fire clock.Micros, reason string) {
 		}
 		return
 	}
-	if s.cancelWaiting(reason, func(r *Run) bool { return r.Fire == fire }) {
+	if s.cancelWaiting(reason, func(r *Run) bool { return r.Fire == fire }) || s.dismissIrregularFailure(fire) {
 		return
 	}
 	s.effects.Err = fmt.Errorf("no pending run has fire time %s: %w", fire.Time().Format(clock.TimeLayout), errs.ErrNotFound)

@@ -26,7 +26,7 @@ type Outcome struct {
 	Attempt  int
 	Token    uint64
 	Cause    Cause
-	Work     Work // set only by SummaryOutcome
+	Work     Work
 	Pod      string
 	Session  string
 	Started  time.Time

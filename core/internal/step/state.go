@@ -199,7 +199,7 @@ type RecentOutcome struct {
 	Session    string // set only for every_pod jobs and jobs that fire at most once a minute
 	Kind       OutcomeKind
 	HasDetails bool // whether the history has more details
-	Work       Work // always RegularWork for a task, and after an older version has written the state
+	Work       Work // always RegularWork for a task; stored by appendWorks
 }
 
 // Duration returns how long the run took, or the maximum duration if the run never started.

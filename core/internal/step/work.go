@@ -6,7 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
-// A Work tells whether a run does the job's regular work. Only such runs affect the job's streak and
+// A Work specifies whether a run does the job's regular work. Only such runs affect the job's streak and
 // its last success (R60).
 type Work uint8
 
@@ -22,7 +22,7 @@ func (state *State) WorkOf(spec *jobdef.Spec, run *Run) Work {
 	switch {
 	case run.customized(spec) && !state.runsOnlyManually(spec):
 		return CustomWork
-	case run.FromBackfill() && !spec.IsTask() && run.workTime() < state.latestWork(spec):
+	case run.FromBackfill() && !spec.IsTask() && state.isSuperseded(spec, run):
 		return PastWork
 	}
 	return RegularWork
@@ -50,12 +50,14 @@ func (r *Run) workTime() clock.Micros {
 // requested reports whether a user has started the run for the present time.
 func (r *Run) requested() bool { return r.Cause == CauseManual && r.Origin == nil }
 
-// latestWork returns the time that a backfill must reach to count as regular work.
-func (state *State) latestWork(spec *jobdef.Spec) clock.Micros {
+// isSuperseded reports whether the job had work for a later time when a backfilled run was created.
+func (state *State) isSuperseded(spec *jobdef.Spec, run *Run) bool {
+	at := run.workTime()
 	if streak := state.FailureStreak(spec); streak.Count > 0 {
-		return state.failedFor(streak)
+		return at < state.failedFor(streak)
 	}
-	return max(state.WorkTime, state.SuccessFire, state.Last)
+	next := spec.Next(at)
+	return at < max(state.WorkTime, state.SuccessFire) || next != 0 && next <= run.Fire
 }
 
 // failedFor returns the latest time for which a run of the streak has failed.
@@ -66,8 +68,8 @@ func (state *State) failedFor(streak Streak) clock.Micros {
 	return state.WorkTime
 }
 
-// trackWorkTime updates WorkTime after a run. wasFailing tells whether the job had a streak before.
-func (s *stepper) trackWorkTime(ended *EndedRun, wasFailing bool) { //nolint:revive // a fact about the state, not a mode
+// trackWorkTime updates WorkTime after a run. wasFailing is true if the job had a streak before.
+func (s *stepper) trackWorkTime(ended *EndedRun, wasFailing bool) {
 	run := &ended.Run
 	switch failed := ended.Kind.IsFailure(); {
 	case ended.Work != RegularWork, !failed && ended.Kind != Succeeded:
@@ -80,71 +82,6 @@ func (s *stepper) trackWorkTime(ended *EndedRun, wasFailing bool) { //nolint:rev
 	case s.state.WorkTime != 0 && s.state.FailureStreak(s.spec).Count == 0:
 		s.state.WorkTime = 0
 	}
-}
-
-// irregularFailureRetention equals the least time for which a failed task is kept, and so a failed run
-// with a custom payload.
-const irregularFailureRetention = 7 * 24 * 60 * clock.Minute
-
-// An IrregularFailure is the latest failure of a run that did not do the job's regular work.
-type IrregularFailure struct {
-	PodFailure
-
-	Work Work         `json:"w"`
-	For  clock.Micros `json:"for"` // see Run.workTime
-}
-
-// CurrentIrregularFailure returns the failure that no later request has made up for, or nil.
-func (state *State) CurrentIrregularFailure(now clock.Micros) *IrregularFailure {
-	failure := state.IrregularFailure
-	recreated := state.Counts.failures() == 0 // by an older pod, which keeps the field
-	if failure == nil || recreated || state.Mode == ModeDeleted || now-failure.End > irregularFailureRetention {
-		return nil
-	}
-	return failure
-}
-
-// trackIrregularFailure updates state.IrregularFailure for a run that has ended.
-func (s *stepper) trackIrregularFailure(ended *EndedRun) {
-	old := s.state.CurrentIrregularFailure(s.env.Now)
-	s.state.IrregularFailure = old
-	switch {
-	case ended.Run.Retired != nil:
-	case ended.Kind.IsFailure() && ended.Work != RegularWork:
-		failure := s.failureAfter(old.onPods(), ended)
-		s.state.IrregularFailure = &IrregularFailure{PodFailure: *failure, Work: ended.Work, For: ended.Run.workTime()}
-	case ended.Kind == Succeeded && old != nil && s.makesUpFor(ended, old):
-		s.state.IrregularFailure = nil
-	}
-}
-
-// makesUpFor reports whether a success repeats or supersedes the request that has failed.
-func (s *stepper) makesUpFor(success *EndedRun, failure *IrregularFailure) bool {
-	run := &success.Run
-	switch {
-	case !run.requested() && !run.FromBackfill(), run.workTime() < failure.For:
-		return false
-	case success.Work == CustomWork && failure.Work != CustomWork:
-		return false
-	}
-	return s.spec.EveryPod == "" || s.clearsFailure(run, &failure.PodFailure)
-}
-
-// withdrawIrregularFailure updates state.IrregularFailure for a run that was recorded as lost.
-func (s *stepper) withdrawIrregularFailure(ended *EndedRun) {
-	old := s.state.IrregularFailure
-	s.state.IrregularFailure = nil
-	if rest := old.onPods().without(ended); rest != nil {
-		s.state.IrregularFailure = &IrregularFailure{PodFailure: *rest, Work: old.Work, For: old.For}
-	}
-}
-
-// onPods returns the failed runs. f may be nil.
-func (f *IrregularFailure) onPods() *PodFailure {
-	if f == nil {
-		return nil
-	}
-	return &f.PodFailure
 }
 
 //nolint:gochecknoglobals // constant table

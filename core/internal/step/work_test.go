@@ -55,9 +55,8 @@ type workModel struct {
 	latest      clock.Micros // the latest time for which the regular work was due or done
 	lastSuccess clock.Micros
 
-	failedRequest Work // RegularWork if there is none
-	requestFor    clock.Micros
-	requestEnd    clock.Micros
+	failedCustom bool
+	failedNights map[clock.Micros]bool // of past backfills
 }
 
 func (m *workModel) regular(kind OutcomeKind, due, end clock.Micros) {
@@ -70,13 +69,15 @@ func (m *workModel) regular(kind OutcomeKind, due, end clock.Micros) {
 	m.undone = due
 }
 
-func (m *workModel) request(work Work, kind OutcomeKind, due, end clock.Micros) {
+// failedRequest returns RegularWork if no request is left to repeat.
+func (m *workModel) failedRequest() Work {
 	switch {
-	case kind == Failed && work != RegularWork:
-		m.failedRequest, m.requestFor, m.requestEnd = work, due, end
-	case kind == Succeeded && due >= m.requestFor && (work != CustomWork || m.failedRequest == CustomWork):
-		m.failedRequest = RegularWork
+	case len(m.failedNights) > 0:
+		return PastWork
+	case m.failedCustom:
+		return CustomWork
 	}
+	return RegularWork
 }
 
 // act performs a random run on the record and in the model.
@@ -92,11 +93,15 @@ func (m *workModel) act(f *fleetRecord, random *rand.Rand) string {
 		m.regular(kind, night, end)
 		return fmt.Sprint("a night ", kind)
 	case choice == 1:
-		m.request(CustomWork, kind, now, f.runAll(kind, oneCustomer()))
+		f.runAll(kind, oneCustomer())
+		m.failedCustom = kind == Failed && len(m.failedNights) == 0
 		return fmt.Sprint("a custom run ", kind)
 	case choice == 2:
 		end := f.runAll(kind, Event{Type: EventRunNow})
-		m.request(RegularWork, kind, now, end)
+		if kind == Succeeded {
+			m.failedCustom = false
+			clear(m.failedNights)
+		}
 		if kind == Failed && m.failures > 0 {
 			now = m.undone // a failed repair leaves the same work undone
 		}
@@ -106,22 +111,22 @@ func (m *workModel) act(f *fleetRecord, random *rand.Rand) string {
 
 	night := m.nights[max(0, len(m.nights)-1-random.IntN(3))]
 	end := f.runAll(kind, backfillOf(night))
-	work := PastWork
-	if m.failures > 0 && night >= m.undone || m.failures == 0 && night >= m.latest {
-		work = RegularWork
+	switch {
+	case m.failures > 0 && night >= m.undone || m.failures == 0 && night >= m.latest:
 		m.regular(kind, night, end)
+	case kind == Failed:
+		m.failedCustom, m.failedNights[night] = false, true
 	}
-	m.request(work, kind, night, end)
+	if kind == Succeeded {
+		delete(m.failedNights, night)
+	}
 	return fmt.Sprint("a backfill of ", night.Time(), " ", kind)
 }
 
 func (m *workModel) check(f *fleetRecord) error {
-	if f.env.Now-m.requestEnd > irregularFailureRetention {
-		m.failedRequest = RegularWork
-	}
 	failedRequest := RegularWork
-	if failure := f.st.CurrentIrregularFailure(f.env.Now); failure != nil {
-		failedRequest = failure.Work
+	if failure := f.st.CurrentIrregularFailure(); failure != nil {
+		failedRequest = failure.Work()
 	}
 	streak, last := f.st.FailureStreak(f.spec), f.st.LastSuccess()
 	switch {
@@ -131,8 +136,8 @@ func (m *workModel) check(f *fleetRecord) error {
 		return fmt.Errorf("the last success is %v, want %v", last.Time(), m.lastSuccess.Time())
 	case m.lastSuccess != 0 && (f.st.SuccessTimer(f.spec)-last).Duration().Abs() > time.Millisecond:
 		return fmt.Errorf("success-within counts from %v, want %v", f.st.SuccessTimer(f.spec).Time(), last.Time())
-	case failedRequest != m.failedRequest:
-		return fmt.Errorf("the failed request did %v work, want %v", failedRequest, m.failedRequest)
+	case failedRequest != m.failedRequest():
+		return fmt.Errorf("the failed request did %v work, want %v", failedRequest, m.failedRequest())
 	case m.failures > 0 && f.spec.Keep < 0 && f.st.CurrentFailure(f.spec) == nil:
 		return fmt.Errorf("a job without a history has lost the cause of %+v", streak)
 	}
@@ -147,13 +152,25 @@ func TestSuccessCountsOnlyForItsOwnWork(t *testing.T) {
 		if seed%3 == 0 {
 			job.EveryPod, pods = jobdef.AllPods, 3
 		}
-		f, m := newFleetRecord(t, job, pods), &workModel{}
+		f, m := newFleetRecord(t, job, pods), &workModel{failedNights: map[clock.Micros]bool{}}
 		var log []string
 		for range 40 {
 			log = append(log, m.act(f, random))
 			if err := m.check(f); err != nil {
 				t.Fatalf("seed %d: after %q: %v", seed, log, err)
 			}
+		}
+	}
+}
+
+func TestHistoryKeepsTheWorkOfEachRun(t *testing.T) {
+	f := newFleetRecord(t, invoicesJob(schedule.Every(24*time.Hour)), 1)
+	night, _ := f.runNight(Succeeded)
+	f.runAll(Succeeded, oneCustomer())
+	f.runAll(Succeeded, backfillOf(night-clock.Day))
+	for i, want := range []Work{RegularWork, CustomWork, PastWork} {
+		if got := f.st.Recent[i].Work; got != want {
+			t.Errorf("outcome %d is stored as %v work, want %v", i, got, want)
 		}
 	}
 }
@@ -218,7 +235,7 @@ func TestLostCustomRunIsWithdrawnWithoutEndingTheStreak(t *testing.T) {
 	f.step(oneCustomer())
 	lost := f.st.Runs[0]
 	f.finishAll(func(*Run) OutcomeKind { return Lost })
-	if f.st.CurrentIrregularFailure(f.env.Now) == nil {
+	if f.st.CurrentIrregularFailure() == nil {
 		t.Error("the lost run is not reported")
 	}
 
