@@ -93,8 +93,8 @@ func TestUnwritableArchiveIsNotPublished(t *testing.T) {
 		f.disk.down.Store(true)
 		pod := f.withPod(t, "mistyped", WriterOptions{})
 		time.Sleep(2 * time.Second)
-		if pod.w.Status().Error == "" {
-			t.Error("the pod reports no failure before its first run")
+		if status := pod.w.Status(); status.Error == "" || status.Untested {
+			t.Errorf("the pod reports no failure before its first run: %+v", status)
 		}
 		pod.stop()
 		if all := must(Locations(t.Context(), f.store)); len(all) > 0 {

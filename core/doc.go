@@ -64,7 +64,8 @@
 //   - Control access: [Scheduler.CreateToken], [Scheduler.RevokeToken], [Scheduler.Tokens],
 //     [Scheduler.Authenticate], [Scheduler.AccessOf], [Scheduler.CheckVisible].
 //   - Audit changes: [Scheduler.Audit], [Scheduler.Rollback], [Scheduler.ArchiveAudit].
-//   - Publish the faults of your program: [Scheduler.ReportProblems].
+//   - Publish the faults of your program: [Scheduler.ReportProblems]. The notifier uses
+//     [Scheduler.SetOpenProblems].
 //   - Connect an archive: [Scheduler.ReportArchive], [Scheduler.ChangeArchive], [Scheduler.VisibleOutcomes].
 //   - Back up and migrate: [Scheduler.Dump], [Scheduler.Load], [Scheduler.MigrateTo],
 //     [Scheduler.Migration], [Scheduler.AbandonMigration].

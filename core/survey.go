@@ -59,6 +59,10 @@ type Survey struct {
 
 	Activity []Activity `json:",omitempty"` // pods of version 0.4.0 or earlier report none
 
+	// OpenProblems is the list that [Scheduler.SetOpenProblems] stored at OpenProblemsChecked.
+	OpenProblems        []OpenProblem `json:",omitempty"`
+	OpenProblemsChecked time.Time     `json:",omitzero"`
+
 	Census *Census
 
 	// Scoped is true if the caller's [Access] covers only some jobs, so that others may be missing.

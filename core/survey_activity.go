@@ -20,6 +20,7 @@ type Activity struct {
 	Longest      time.Duration // of the last 100 to 200 successful attempts; 0 unless an attempt is running
 	Succeeded    time.Time     // end of the latest successful attempt
 	WorkingSince time.Time     // start of the first success since three failures in a row; zero if there is none
+	Cleared      time.Time     // when a success or a cordon last reset Failed, or else the first success
 	Failed       FailedAttempts
 
 	Crasher string // ID of a task that was lost in the last two hours because its pods kept dying
@@ -62,6 +63,7 @@ func (v *surveyor) addActivity(peer *fleet.Peer) {
 			Longest:      stored.Longest.Duration(),
 			Succeeded:    stored.Succeeded.Time(),
 			WorkingSince: stored.WorkingSince.Time(),
+			Cleared:      stored.Cleared.Time(),
 			Failed: FailedAttempts{
 				Count:     stored.Streak.Count,
 				First:     stored.Streak.First.Time(),

@@ -87,16 +87,18 @@ func (v *surveyor) run(ctx context.Context) (err error) {
 	if err != nil || move.Gone() {
 		return err
 	}
-	return v.readJobs(ctx)
-}
 
-// readJobs adds all jobs of a small store, or the census and the notable jobs of a large store.
-func (v *surveyor) readJobs(ctx context.Context) error {
-	rec, err := v.scheduler.client.Get(ctx, keyspace.CensusKey)
+	recs, err := v.scheduler.store.Get(ctx, GetQuery{Keys: []string{keyspace.CensusKey, keyspace.ProblemsKey}, Spec: true})
 	if err != nil {
 		return err
 	}
-	v.census, err = decodeCensus(&rec)
+	v.addOpenProblems(&recs[1])
+	return v.readJobs(ctx, &recs[0])
+}
+
+// readJobs adds all jobs of a small store, or the census and the notable jobs of a large store.
+func (v *surveyor) readJobs(ctx context.Context, censusRecord *Record) (err error) {
+	v.census, err = decodeCensus(censusRecord)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func recordFixtures() map[string]recordFixture {
 	return map[string]recordFixture{
 		"A job's definition, counts, history and fencing token": {
 			keys: []string{"job/"}, create: createFailedJob,
-			fields: []string{"SpecRev", "Token", "Claimed", "Seq", "SuccessFire", "OldSuccess", "Recent", "Counts", "Failure", "streak"},
+			fields: []string{"SpecRev", "Token", "Claimed", "Seq", "SuccessFire", "OldSuccess", "Recent", "Counts", "Failure", "streak", "WorkTime", "IrregularFailure"},
 		},
 		"A job's checkpoint":                                  {fields: []string{"Checkpoint"}, create: createCheckpoint},
 		"A job's pause":                                       {fields: []string{"Mode", "PauseReason", "Since", "Until"}, create: createPause},
@@ -47,6 +47,7 @@ func recordFixtures() map[string]recordFixture {
 		"The live output of runs":                             {keys: []string{"output/"}, create: opaque("output/1")},
 		"Temporary copies of a move back from a full backend": {keys: []string{"escrow/"}, create: opaque("escrow/job/copy")},
 		"The roster of the pods":                              {keys: []string{"roster"}, create: opaque("roster")},
+		"The list of open problems":                           {keys: []string{"problems"}, create: opaque("problems")},
 		"The job census":                                      {keys: []string{"census"}, create: opaque("census")},
 		"The backend's own metadata":                          {keys: []string{"belfry"}, create: createMetadata},
 	}

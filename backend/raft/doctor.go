@@ -84,7 +84,7 @@ func checkCluster(st *Status) []core.Finding {
 		found.addAbout(core.TopicMembers, true, "leader", fmt.Sprintf("start more voters: %d of %d must be running and able to reach each other", needed, voters), "the cluster has no leader, so no job can be claimed")
 	case voters == 1 && len(st.Absent) > 0:
 		found.addAbout(core.TopicMembers, true, "voters", "start the pods at those addresses; if the cluster is meant to be smaller, remove the addresses from the members' URLs",
-			"the cluster has only one voter, because its URL lists members that are absent: %s", strings.Join(st.Absent, ", "))
+			"the cluster has only one voter, and these members from its URL are absent: %s", strings.Join(st.Absent, ", "))
 	case voters == 1:
 		found.add(false, "voters", "start pods with a data directory on two more machines", "the cluster has only one voter: no job starts while it is down, and the jobs are lost if its disk fails")
 	case spare < 0:

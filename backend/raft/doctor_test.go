@@ -163,3 +163,42 @@ func TestCheckFullDisk(t *testing.T) {
 		}
 	})
 }
+
+func TestCheckRemembersAVoterThatARestartHasRemoved(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		f := startEmbedded(t, listedMembers(3), slowWork)
+		defer f.stopAll(0)
+		severe := func() bool {
+			found, err := f.stores[2].Check(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			return slices.ContainsFunc(found, func(finding core.Finding) bool { return finding.Severe && finding.Topic == core.TopicMembers })
+		}
+
+		f.stop[0]()
+		f.stop[1]()
+		f.startPod(1, slowWork)
+		sleep(t.Context(), 10*time.Second)
+		if voters := f.stores[2].node.voters(); len(voters) != 1 || !severe() {
+			t.Errorf("with the voters %v, the missing member is severe: %v", voters, severe())
+		}
+
+		f.startPod(0, slowWork)
+		sleep(t.Context(), 10*time.Second)
+		if severe() {
+			t.Error("the member has returned, but the finding remains")
+		}
+	})
+}
+
+// The notifier keeps a member's other problems open while there is a finding about the members.
+func TestMemberThatCannotBeCheckedIsAFindingAboutTheMembers(t *testing.T) {
+	t.Parallel()
+	for role, member := range map[string]Member{"leader": {}, "follower": {Unknown: true}} {
+		found := unreachableFindings(&member, &Status{Role: role}, os.ErrDeadlineExceeded)
+		if len(found) != 1 || found[0].Topic != core.TopicMembers {
+			t.Errorf("seen from a %s: %+v", role, found)
+		}
+	}
+}

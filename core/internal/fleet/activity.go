@@ -17,6 +17,7 @@ type Activity struct {
 	Longest      clock.Micros `json:"long,omitempty"`
 	Succeeded    clock.Micros `json:"ok,omitempty"`
 	WorkingSince clock.Micros `json:"since,omitempty"`
+	Cleared      clock.Micros `json:"clear,omitempty"`
 	Streak       Streak       `json:"fail,omitzero"`
 	Crasher      string       `json:"crash,omitempty"`
 }

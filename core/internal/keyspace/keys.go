@@ -9,6 +9,7 @@ const (
 	OverridesKey   = "overrides"   // the settings of operators for groups and queues (R54)
 	CensusKey      = "census"      // a summary; exists only above core.MaxSurvey jobs (R32)
 	TicketKey      = "ticket"      // the clock that orders the ordered tasks (R50)
+	ProblemsKey    = "problems"    // see core.OpenProblem; exists only while there are some
 	RosterKey      = "roster"      // a compact copy of the sessions of a large fleet (R56); it has stripe 0, like them
 	JobPrefix      = "job/"        // a job or a task, by job ID
 	OutputPrefix   = "output/"     // the live output of a run, by job ID and fencing token

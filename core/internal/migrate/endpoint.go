@@ -73,9 +73,10 @@ func (e *endpoint) sharedPages(ctx context.Context) iter.Seq2[[]storetype.Record
 		return storeio.Read(ctx, e.Conn, e.store.List, q)
 	}
 	return func(yield func([]storetype.Record, error) bool) {
+		local := []string{keyspace.MetaKey, keyspace.CensusKey, keyspace.RosterKey, keyspace.ProblemsKey}
 		for recs, err := range storeio.ListPages(ctx, list, storetype.ListQuery{Limit: storeio.PageSize, Spec: true}) {
 			recs = slices.DeleteFunc(recs, func(r storetype.Record) bool {
-				return r.Key == keyspace.MetaKey || r.Key == keyspace.CensusKey || r.Key == keyspace.RosterKey || prefixOf(r.Key) >= 0
+				return slices.Contains(local, r.Key) || prefixOf(r.Key) >= 0
 			})
 			if err == nil && len(recs) == 0 {
 				continue

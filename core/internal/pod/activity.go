@@ -16,7 +16,7 @@ import (
 const (
 	activityMemory  = 120 * clock.Minute // longer than the default delay between two retries
 	lateStartMemory = 15 * clock.Minute
-	clearedMemory   = 10 * clock.Minute // for which health checks can see that a class has stopped failing
+	clearedMemory   = 10 * clock.Minute // how long a class is published after it has stopped failing
 	maxActivities   = 32                // in one heartbeat
 	maxFailedTasks  = 4
 	durationWindow  = 100 // successes; counting them instead of time remembers the long tasks of a nightly batch
@@ -33,7 +33,7 @@ type activity struct {
 	fleet.Activity
 
 	startedLate clock.Micros // when a task last started after a wait
-	cleared     clock.Micros // of the first success, or when a success or a cordon last ended the streak
+	works       bool         // the latest attempt has succeeded
 	crashed     clock.Micros // when Crasher was lost
 	freshGroup  string       // of the latest fresh failure
 	durations   recentDurations
@@ -90,9 +90,10 @@ func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
 		return
 	}
 
-	if a.Succeeded == 0 || a.Streak.Count > 0 {
+	if !a.works {
 		a.endStreak(event.At)
 	}
+	a.works = true
 	a.Succeeded = event.At
 	a.durations.add(event.At - event.Started)
 	a.WorkingSince = cmp.Or(a.WorkingSince, event.Started)
@@ -101,7 +102,7 @@ func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
 func (a *activity) endStreak(now clock.Micros) {
 	a.Streak = fleet.Streak{}
 	a.freshGroup = ""
-	a.cleared = now
+	a.Cleared = now
 }
 
 // noteCordon forgets the pod's failures, because the uncordon will declare the pod repaired.
@@ -115,6 +116,7 @@ func (l *activityLog) noteCordon(now clock.Micros) {
 
 func (a *activity) noteFailure(held *heldRun, event *step.Event) {
 	spec, streak := held.Spec, &a.Streak
+	a.works = false
 	streak.Count++
 	streak.First = cmp.Or(streak.First, event.At)
 	streak.Last = event.At
@@ -187,12 +189,23 @@ func (l *activityLog) publish(view *fleet.View, runs heldRuns, backlog bool, now
 			a.Longest = a.durations.longest()
 		}
 		tasksWait := class.Tasks && (backlog || now-a.startedLate < max(lateStartMemory, 2*a.Longest))
-		if tasksWait || failing[class] || a.Streak.Count > 0 || a.Crasher != "" || now-a.cleared < clearedMemory {
+		if tasksWait || failing[class] || a.Streak.Count > 0 || a.Crasher != "" || now-a.Cleared < clearedMemory {
 			list = append(list, a.Activity)
 		}
 	}
 	slices.SortFunc(list, func(a, b fleet.Activity) int {
-		return cmp.Compare(max(b.Started, b.Succeeded, b.Streak.Last), max(a.Started, a.Succeeded, a.Streak.Last))
+		return cmp.Or(
+			cmp.Compare(urgency(&b, failing), urgency(&a, failing)),
+			cmp.Compare(max(b.Started, b.Succeeded, b.Streak.Last), max(a.Started, a.Succeeded, a.Streak.Last)),
+		)
 	})
 	l.published.Store(new(list[:min(len(list), maxActivities)]))
+}
+
+// urgency keeps the healthy classes from pushing the failing ones out of a heartbeat.
+func urgency(a *fleet.Activity, failingOnPeers map[fleet.ActivityClass]bool) int {
+	if a.Streak.Count > 0 || a.Crasher != "" || failingOnPeers[a.ActivityClass] {
+		return 1
+	}
+	return 0
 }
