@@ -16,15 +16,34 @@ func addLargePod(x *site) { x.start(core.Options{Name: "large", Concurrency: 200
 
 func restartPod(x *site) { x.start(core.Options{Name: "a"}) }
 
-// occupyWorkers fills the pod "a" with tasks that hang.
-func occupyWorkers(x *site) {
-	x.inject(siteFaults{work: take(24 * time.Hour)})
-	x.enqueue(2, core.Task{})
-	x.wait(time.Second)
-	x.repair()
+// hang makes the jobs and tasks hang whose IDs contain the given text, in every attempt.
+func hang(text string) siteFaults {
+	return siteFaults{work: func(ctx context.Context, run core.Run) error {
+		if strings.Contains(run.Job, text) {
+			return take(24*time.Hour)(ctx, run)
+		}
+		return nil
+	}}
 }
 
-// crashUntilTaskIsLost crashes the pod "a" whenever it runs the task "work~1".
+// occupyWorkers fills the pod "a" with tasks that hang.
+func occupyWorkers(x *site) {
+	x.inject(hang("hung"))
+	x.enqueue(1, core.Task{ID: "hung-1"})
+	x.enqueue(1, core.Task{ID: "hung-2"})
+	x.wait(time.Second)
+}
+
+// failNight adds the nightly job "j", and lets its first run fail.
+func failNight(x *site) {
+	x.inject(siteFaults{work: failAlways})
+	x.must(x.client.Put(x.t.Context(), nightly("j", "1 0 * * *")))
+}
+
+func nightly(id, cron string, onSuccess ...string) core.Job {
+	return core.Job{ID: id, Handler: "work", Queue: "q", Schedule: core.Cron(cron, "UTC"), OnSuccess: onSuccess, Params: customerParam()}
+}
+
 // crashBesideTasks crashes the pod "a" repeatedly while it runs long tasks, whose IDs count from 1.
 func crashBesideTasks(x *site, tasks, crashes int) {
 	x.inject(siteFaults{work: take(24 * time.Hour)})
@@ -38,14 +57,14 @@ func crashBesideTasks(x *site, tasks, crashes int) {
 	}
 }
 
+// crashUntilTaskIsLost crashes the pod "a" whenever it runs the task "work~1".
 func crashUntilTaskIsLost(x *site) { crashBesideTasks(x, 1, 6) }
 
 // failOneExtract adds the join "j", and lets one of its two nightly jobs fail.
 func failOneExtract(x *site) {
 	x.must(x.client.Put(x.t.Context(),
 		core.Job{ID: "j", Handler: "work", Queue: "q", Schedule: core.Manual(), Requires: []string{"orders", "stock"}, RequiresWithin: 2 * time.Minute},
-		core.Job{ID: "orders", Handler: "work", Queue: "q", Schedule: core.Cron("1 0 * * *", "UTC"), OnSuccess: []string{"j"}},
-		core.Job{ID: "stock", Handler: "work", Queue: "q", Schedule: core.Cron("2 0 * * *", "UTC"), OnSuccess: []string{"j"}}))
+		nightly("orders", "1 0 * * *", "j"), nightly("stock", "2 0 * * *", "j")))
 	x.wait(90 * time.Second)
 	x.inject(siteFaults{work: failAlways})
 	x.wait(10 * time.Minute)
@@ -81,34 +100,63 @@ func jobProblemCases() []problemCase {
 			kind: health.JobOverdue, severity: health.Severe, notifies: true, why: "j", advice: "start another pod",
 			create: func(x *site) {
 				occupyWorkers(x)
-				x.addJob("j --every 1m")
+				x.addJob("j --every 10s")
 			},
-			fix: addLargePod,
+			endedBy: []string{workerRestart}, // the job gets a worker before the tasks do
+			fix:     addLargePod,
+		},
+		{
+			kind: health.JobOverdue, severity: health.Severe, notifies: true, why: "j", advice: "check the pods' logs",
+			create: func(x *site) {
+				x.inject(siteFaults{blindPod: "a"})
+				x.addJob("j --every 10s")
+			},
+			fix: (*site).repair,
 		},
 		{
 			kind: health.JobHung, severity: health.Severe, notifies: true, why: "j", advice: "belfry job cancel",
 			create: func(x *site) {
-				x.addJob("j --every 10s")
-				x.inject(siteFaults{work: take(24 * time.Hour)})
-				x.wait(15 * time.Second)
-				x.repair()
+				x.addJob("j --every 10s --recover rerun")
+				x.inject(hang("j"))
 			},
+			showsLate: true,
+			fix:       (*site).repair,
+		},
+		{
+			kind: health.JobHung, severity: health.Severe, notifies: true, why: "j", advice: "belfry job cancel",
+			create: func(x *site) {
+				x.inject(siteFaults{work: take(time.Second)})
+				x.must(x.client.Put(x.t.Context(), nightly("j", "1 0 * * *")))
+				x.run("job run j")
+				x.wait(10 * time.Second)
+				x.inject(hang("j"))
+				x.wait(11 * time.Minute)
+			},
+			endedBy: []string{workerRestart}, // the run is lost, so the job is failing instead
 		},
 		{
 			kind: health.JobBackpressure, severity: health.Severe, notifies: true, why: "j", advice: "belfry job cancel",
 			create: func(x *site) {
 				x.start(core.Options{Name: "a", Concurrency: 100})
 				x.inject(siteFaults{work: take(24 * time.Hour)})
-				x.addJob("j --every 2s --overlap allow")
+				x.addJob("j --every 2s --overlap allow --recover rerun")
 			},
 			fix: (*site).repair,
 		},
 		{
 			kind: health.JobFailing, severity: health.Severe, notifies: true, why: "j", advice: "belfry job run",
+			create: failNight,
+			fix:    (*site).repair,
+		},
+		{
+			kind: health.JobRunFailed, severity: health.Notice, notifies: true, why: "j", advice: "belfry job backfill",
 			create: func(x *site) {
 				x.addJob("j --every 24h")
-				x.inject(siteFaults{work: failAlways})
+				x.wait(time.Minute)
 				x.run("job run j")
+				x.wait(time.Minute)
+				x.inject(siteFaults{work: failAlways})
+				x.run("job backfill j --from -48h --to -24h")
 			},
 			fix: (*site).repair,
 		},
@@ -119,7 +167,8 @@ func jobProblemCases() []problemCase {
 				x.inject(siteFaults{work: failAlways})
 				x.run("job run j")
 			},
-			fix: (*site).repair,
+			endedBy: []string{customRun}, // such a job has no other work
+			fix:     (*site).repair,
 		},
 		{
 			kind: health.JobBlocked, severity: health.Severe, notifies: true, why: "j", advice: "belfry job resume",
@@ -143,7 +192,10 @@ func jobProblemCases() []problemCase {
 		},
 		{
 			kind: health.JobSilent, severity: health.Severe, notifies: true, why: "j", advice: "belfry job run",
-			create: func(x *site) { x.addJob("j --schedule manual --label success-within=5m") },
+			create: func(x *site) {
+				x.must(x.client.Put(x.t.Context(), nightly("j", "0 12 * * *")))
+				x.run("job update j --label success-within=5m")
+			},
 		},
 		{
 			kind: health.JobSilent, severity: health.Severe, notifies: true, why: "j", advice: "belfry job update",
@@ -153,9 +205,9 @@ func jobProblemCases() []problemCase {
 			kind: health.JobAhead, severity: health.Severe, notifies: true, why: "j", advice: "until it resumes",
 			create: func(x *site) {
 				x.addJob("j --every 1m --keep -1")
-				x.corrupt("j", `"c":\d+`, fmt.Sprint(`"c":`, time.Now().Truncate(time.Minute).Add(10*time.Minute).UnixMicro()))
+				x.corrupt("j", `"c":\d+`, fmt.Sprint(`"c":`, time.Now().Truncate(time.Minute).Add(25*time.Minute).UnixMicro()))
 			},
-			fix: func(x *site) { x.wait(4 * time.Minute) },
+			fix: func(x *site) { x.wait(9 * time.Minute) },
 		},
 		{
 			kind: health.JobMiscounted, severity: health.Severe, notifies: true, why: "j", advice: "belfry job delete",
@@ -266,7 +318,7 @@ func taskProblemCases() []problemCase {
 			create: func(x *site) {
 				x.start(core.Options{Name: "a", QueueMaxWaits: map[string]time.Duration{"q": time.Minute}})
 				x.inject(siteFaults{work: take(10 * time.Second)})
-				x.enqueue(200, core.Task{})
+				x.enqueue(400, core.Task{})
 				x.wait(time.Second)
 				x.enqueue(1, core.Task{ID: "1"})
 			},
@@ -276,10 +328,10 @@ func taskProblemCases() []problemCase {
 			kind: health.TasksGrowing, severity: health.Severe, notifies: true, why: "work~1", advice: "start more pods",
 			create: func(x *site) {
 				x.inject(siteFaults{work: take(10 * time.Second)})
-				for minute := range 30 {
+				for minute := range 55 {
 					x.enqueue(20, core.Task{At: time.Now().Add(time.Duration(minute) * time.Minute)})
 				}
-				x.wait(17 * time.Minute)
+				x.wait(30 * time.Minute)
 				x.enqueue(1, core.Task{ID: "1"})
 			},
 			fix: addLargePod,
@@ -299,31 +351,35 @@ func taskProblemCases() []problemCase {
 	}
 }
 
+// breakPod lets tasks fail on the pod "a", and succeed on a second pod.
+func breakPod(x *site) {
+	x.start(core.Options{Name: "b"})
+	x.wait(5 * time.Second)
+	x.inject(siteFaults{work: func(ctx context.Context, run core.Run) error {
+		if run.Pod == "a" {
+			return failAlways(ctx, run)
+		}
+		return take(time.Second)(ctx, run)
+	}})
+	x.enqueue(80, core.Task{})
+}
+
 func podProblemCases() []problemCase {
 	return []problemCase{
 		{
 			kind: health.PodFailing, severity: health.Severe, notifies: true, advice: "belfry maintenance cordon",
-			create: func(x *site) {
-				x.start(core.Options{Name: "b"})
-				x.wait(5 * time.Second)
-				x.inject(siteFaults{work: func(ctx context.Context, run core.Run) error {
-					if run.Pod == "a" {
-						return failAlways(ctx, run)
-					}
-					return take(time.Second)(ctx, run)
-				}})
-				x.enqueue(80, core.Task{})
-			},
+			create: breakPod,
 		},
 		{
 			kind: health.PodSilent, severity: health.Severe, notifies: true, advice: "when its session expires",
 			create: func(x *site) {
-				x.start(core.Options{Name: "a", SessionTTL: 7 * time.Minute})
+				x.start(core.Options{Name: "a", SessionTTL: 10 * time.Minute})
 				occupyWorkers(x)
 				x.wait(5 * time.Second)
 				x.crash("a")
 			},
-			fix: func(x *site) { x.wait(time.Minute) },
+			endedBy: []string{workerRestart},
+			fix:     func(x *site) { x.wait(time.Minute) },
 		},
 		{
 			kind: health.PodStuck, severity: health.Severe, notifies: true, advice: "restart the pod",
@@ -334,7 +390,8 @@ func podProblemCases() []problemCase {
 				}})
 				x.enqueue(1, core.Task{Timeout: time.Second, Retry: core.Retry{Max: -1}})
 			},
-			fix: restartPod,
+			endedBy: []string{workerRestart},
+			fix:     restartPod,
 		},
 		{
 			kind: health.PodSuspects, severity: health.Notice, advice: "start more pods",
@@ -344,7 +401,9 @@ func podProblemCases() []problemCase {
 		{
 			kind: health.PodConfig, severity: health.Severe, notifies: true, advice: "correct the cause",
 			create: func(x *site) {
-				x.pods["a"].ReportProblems(func() []string { return []string{"cannot load the jobs file"} })
+				x.configure("a", func(pod *sitePod) {
+					pod.ReportProblems(func() []string { return []string{"cannot load the jobs file"} })
+				})
 			},
 			fix: func(x *site) { x.pods["a"].ReportProblems(func() []string { return nil }) },
 		},
@@ -372,11 +431,13 @@ func podProblemCases() []problemCase {
 			kind: health.PodDraining, severity: health.Notice, advice: "wait for its runs",
 			create: func(x *site) {
 				x.start(core.Options{Name: "a", Drain: time.Hour})
-				x.inject(siteFaults{work: take(7 * time.Minute)})
+				x.inject(siteFaults{work: take(17 * time.Minute)})
 				x.enqueue(1, core.Task{ID: "1"})
 				x.wait(5 * time.Second)
 				x.pods["a"].drain()
 			},
+			endedBy: []string{workerRestart},
+			fix:     func(x *site) { x.wait(2 * time.Minute) },
 		},
 		{
 			kind: health.PodCordoned, severity: health.Notice, advice: "belfry maintenance uncordon",
@@ -401,6 +462,12 @@ func storeProblemCases() []problemCase {
 					x.t.Errorf("/readyz: %s", text)
 				}
 			},
+			endedBy: []string{workerRestart}, // new pods accept the data, and so claim again
+		},
+		{
+			kind: health.StoreRollback, severity: health.Severe, notifies: true, advice: "restore newer data",
+			create: func(x *site) { x.inject(siteFaults{rollback: "the store has lost writes"}) },
+			fix:    (*site).repair,
 		},
 		// The pods of this case start on standby, where the notifier does not run.
 		{
@@ -411,6 +478,9 @@ func storeProblemCases() []problemCase {
 			kind: health.Archive, severity: health.Severe, notifies: true, advice: "credentials",
 			create: func(x *site) {
 				x.pods["a"].ReportArchive(func() core.ArchiveStatus { return core.ArchiveStatus{Location: "s3://logs", Error: "access denied"} })
+				x.pods["a"].configure = func(pod *sitePod) {
+					pod.ReportArchive(func() core.ArchiveStatus { return core.ArchiveStatus{Location: "s3://logs", Untested: true} })
+				}
 			},
 			fix: func(x *site) {
 				x.pods["a"].ReportArchive(func() core.ArchiveStatus { return core.ArchiveStatus{Location: "s3://logs"} })
@@ -455,8 +525,8 @@ func storeProblemCases() []problemCase {
 		{
 			kind: health.TokenExpiring, severity: health.Notice, advice: "belfry token revoke",
 			create: func(x *site) {
-				x.run("token create ci --role viewer --expires +12m")
-				x.wait(200 * time.Second)
+				x.run("token create ci --role viewer --expires +2h")
+				x.wait(90 * time.Minute)
 			},
 		},
 		{

@@ -10,11 +10,10 @@ import (
 
 // hangFirstOrderedTask lets "work~2" wait behind "work~1", which hangs.
 func hangFirstOrderedTask(x *site) {
-	x.inject(siteFaults{work: take(24 * time.Hour)})
+	x.inject(hang("work~1"))
 	x.enqueue(1, core.Task{ID: "1", Group: "hooks", Ordered: true})
 	x.enqueue(1, core.Task{ID: "2", Group: "hooks", Ordered: true})
 	x.wait(time.Minute)
-	x.repair()
 }
 
 // pauseFirstOrderedTask lets "work~2" wait behind "work~1", which is paused.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -52,10 +53,19 @@ type siteFaults struct {
 	badKey   string        // reads of this record fail
 	latency  time.Duration // of an empty write
 	oldPod   string        // its heartbeats look like those of version 0.2.0
+
+	blindPod string // it finds no due work
+
+	electing     bool // the store has no leader
+	leader       int  // counts the elections
+	silentMember bool // it also hides the findings that only the member can report
 }
 
 type sitePod struct {
 	*core.Scheduler
+
+	options   core.Options
+	configure func(*sitePod) // repeats the pod's fault after a restart; may be nil
 
 	store *siteStore
 	drain context.CancelFunc
@@ -67,10 +77,37 @@ type siteStore struct {
 	*memory.Store
 
 	site *site
+	pod  string // empty for a client
+}
+
+func (s *siteStore) isBlind() bool { return s.pod != "" && s.pod == s.site.current().blindPod }
+
+func (s *siteStore) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	if s.isBlind() {
+		return nil, nil
+	}
+	return s.Store.Due(ctx, q)
+}
+
+func (s *siteStore) Watch(ctx context.Context, changed func(core.Change)) error {
+	return s.Store.Watch(ctx, func(change core.Change) {
+		if !s.isBlind() {
+			changed(change)
+		}
+	})
 }
 
 func (s *siteStore) Check(context.Context) ([]core.Finding, error) {
-	return slices.Clone(s.site.current().findings), nil
+	faults := s.site.current()
+	found := slices.Clone(faults.findings)
+	switch {
+	case faults.electing:
+		return nil, core.ErrNoQuorum
+	case faults.silentMember:
+		found = slices.DeleteFunc(found, func(f core.Finding) bool { return f.Topic != core.TopicMembers })
+		found = append(found, core.Finding{Topic: core.TopicMembers, Setting: "member", Problem: "it is unreachable", Remedy: "restart it"})
+	}
+	return found, nil
 }
 
 func (s *siteStore) Rollback(ctx context.Context) (string, error) {
@@ -86,13 +123,22 @@ func (s *siteStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, er
 }
 
 func (s *siteStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	switch faults := s.site.current(); {
+	faults := s.site.current()
+	switch {
 	case faults.down:
 		return core.Applied{}, errors.New("connection refused")
+	case faults.electing:
+		return core.Applied{}, core.ErrNoQuorum
 	case len(ops) == 0 && faults.latency > 0:
 		<-time.After(faults.latency)
 	}
-	return s.Store.Apply(ctx, ops)
+	ops = slices.Clone(ops)
+	for i := range ops {
+		ops[i].Server = "" // an election loses no write
+	}
+	applied, err := s.Store.Apply(ctx, ops)
+	applied.Server = fmt.Sprint("leader ", faults.leader)
+	return applied, err
 }
 
 func (s *siteStore) Sessions(ctx context.Context) ([]core.Session, error) {
@@ -140,6 +186,13 @@ func (x *site) inject(faults siteFaults) {
 	x.faults = faults
 }
 
+// alter changes some faults, and keeps the others.
+func (x *site) alter(change func(*siteFaults)) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	change(&x.faults)
+}
+
 func (x *site) repair() { x.inject(siteFaults{}) }
 
 func (*site) wait(d time.Duration) { <-time.After(d) }
@@ -154,7 +207,8 @@ func (x *site) start(opts core.Options) *sitePod {
 	}
 	opts.Concurrency = cmp.Or(opts.Concurrency, 2)
 	opts.Logger, opts.Standby = slog.New(slog.DiscardHandler), x.standby
-	pod := &sitePod{store: x.connect(), done: make(chan struct{})}
+	pod := &sitePod{options: opts, store: x.connect(), done: make(chan struct{})}
+	pod.store.pod = opts.Name
 	var err error
 	pod.Scheduler, err = core.New(pod.store, &opts)
 	x.must(err)
@@ -164,7 +218,7 @@ func (x *site) start(opts core.Options) *sitePod {
 	pod.Handle(notify.JobID, notifier.Run)
 	pod.Handle("page", x.page)
 	pod.Handle("work", func(ctx context.Context, run core.Run) error {
-		if work := x.current().work; work != nil {
+		if work := x.current().work; work != nil && !isDisturbance(&run) {
 			return work(ctx, run)
 		}
 		return nil
@@ -237,7 +291,7 @@ func (x *site) get(path string) string {
 // addJob adds a job with the handler "work" in the queue "q".
 func (x *site) addJob(arguments string) {
 	x.t.Helper()
-	x.run("job add " + arguments + " --handler work --queue q")
+	x.run("job add " + arguments + ` --handler work --queue q --params [{"name":"customer","default":"all"}]`)
 }
 
 // enqueue adds n copies of a task, by default with the handler "work" in the queue "q".

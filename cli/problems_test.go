@@ -14,7 +14,8 @@ import (
 	"github.com/belfry-io/belfry/notify"
 )
 
-// A problemCase creates one kind of problem on a site with the pod "a", and then solves it.
+// A problemCase creates one kind of problem on a site with the pod "a", applies all disturbances, and
+// then solves the problem.
 type problemCase struct {
 	kind     health.Kind
 	severity health.Severity
@@ -23,6 +24,13 @@ type problemCase struct {
 	only     []string // the outputs that can see the problem; nil for all
 
 	create func(*site)
+
+	// endedBy names the disturbances that do remove the cause, and which the case therefore omits.
+	endedBy []string
+
+	// showsLate is true if a restart begins a new attempt, which takes a minute to count as hung.
+	// The alert must stay open nonetheless.
+	showsLate bool
 
 	// The test calls fix for the part of the remedy that is not a belfry command. The remedy must contain
 	// advice. If advice is a belfry command, the test then runs the remedy's text from there to its end.
@@ -41,8 +49,11 @@ func TestEveryProblem(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, kind := range health.Kinds() {
-		if !slices.ContainsFunc(cases, func(c problemCase) bool { return c.kind == kind }) {
-			t.Errorf("%s has no case", kind)
+		for _, d := range disturbances() {
+			applies := func(c problemCase) bool { return c.kind == kind && !slices.Contains(c.endedBy, d.name) }
+			if !slices.ContainsFunc(cases, applies) && (d.name != workerRestart || !slices.Contains(endedByRestart(), kind)) {
+				t.Errorf("%s has no case that outlasts %s", kind, d.name)
+			}
 		}
 		if !bytes.Contains(manual, []byte("\n| `"+kind+"` |")) {
 			t.Errorf("%s has no row in the monitoring page", kind)
@@ -66,6 +77,8 @@ func (c *problemCase) run(x *site) {
 
 	c.create(x)
 	x.wait(settleTime)
+	c.expect(x, c.severity)
+	c.outlastDisturbances(x)
 	remedy := c.expect(x, c.severity)
 	if c.kind == health.StoreDown { // only /readyz can print it
 		remedy = x.get("/readyz")
@@ -79,28 +92,77 @@ func (c *problemCase) run(x *site) {
 		c.fix(x)
 	}
 	if strings.HasPrefix(c.advice, "belfry ") {
-		x.run(strings.Replace(remedy[at:], "FILE", x.file("2030-01-01\n"), 1))
+		line, _, _ := strings.Cut(remedy[at:], " with") // "with the intended values" is not part of the command
+		x.run(strings.Replace(line, "FILE", x.file("2030-01-01\n"), 1))
 	}
 	x.wait(90 * time.Second)
 	c.expect(x, "")
 }
 
-// expect checks the problem's severity in each output, and returns the first output's remedy.
-func (c *problemCase) expect(x *site, severity health.Severity) (remedy string) {
+// outlastDisturbances checks that the problem stays open during and after each disturbance.
+func (c *problemCase) outlastDisturbances(x *site) {
+	for _, d := range disturbances() {
+		if slices.Contains(c.endedBy, d.name) {
+			continue
+		}
+		d.apply(x)
+		x.wait(8 * time.Second)
+		if !c.showsLate || d.name != workerRestart {
+			c.expectOpen(x, d.name)
+		}
+		x.wait(health.StoreCheckInterval + 7*time.Second)
+		c.expectOpen(x, d.name)
+		x.alter(func(faults *siteFaults) { faults.silentMember = false })
+	}
+	x.wait(health.StoreCheckInterval)
+}
+
+// expectOpen checks that each output still shows the problem, and that no recovery has been sent.
+func (c *problemCase) expectOpen(x *site, after string) {
 	x.t.Helper()
-	for _, output := range []struct {
-		name string
-		read func() []shownProblem
-	}{
+	for _, output := range c.outputs(x) {
+		shown := output.read()
+		open := slices.ContainsFunc(shown, func(p shownProblem) bool { return p.Kind == c.kind && p.Severity == c.severity })
+		if !open && (c.notifies || output.name != "notices") {
+			x.t.Fatalf("after %s: %s shows only %+v; notices: %+v", after, output.name, shown, x.sent())
+		}
+	}
+
+	sent := x.sent()
+	for i := range sent {
+		recovers := func(later notify.Notice) bool {
+			return later.Incident == sent[i].Incident && later.Kind == notify.Recovered
+		}
+		if sent[i].ProblemKind == string(c.kind) && slices.ContainsFunc(sent[i:], recovers) {
+			x.t.Fatalf("after %s: a recovery was sent: %+v", after, sent)
+		}
+	}
+}
+
+// A problemOutput is one of the places in which belfry shows problems.
+type problemOutput struct {
+	name string
+	read func() []shownProblem
+}
+
+// outputs returns those that can see the problem.
+func (c *problemCase) outputs(x *site) []problemOutput {
+	all := []problemOutput{
 		{"doctor", x.doctorProblems},
 		{"dashboard", x.dashboardProblems},
 		{"metrics", x.metricProblems},
 		{"why", func() []shownProblem { return x.whyProblems(c.why) }},
 		{"notices", x.notifiedProblems},
-	} {
-		if c.only != nil && !slices.Contains(c.only, output.name) || output.name == "why" && c.why == "" {
-			continue
-		}
+	}
+	return slices.DeleteFunc(all, func(o problemOutput) bool {
+		return c.only != nil && !slices.Contains(c.only, o.name) || o.name == "why" && c.why == ""
+	})
+}
+
+// expect checks the problem's severity in each output, and returns the first output's remedy.
+func (c *problemCase) expect(x *site, severity health.Severity) (remedy string) {
+	x.t.Helper()
+	for _, output := range c.outputs(x) {
 		want := []health.Severity{severity}
 		if severity == "" || output.name == "notices" && !c.notifies {
 			want = nil

@@ -114,7 +114,10 @@ func (n *Notifier) check(ctx context.Context, inUse *state) (*state, error) {
 		n.reportTasks(ctx, m, failed, x.Now)
 	}
 	notices := n.addDetails(ctx, m.evaluate(x))
-	n.reportSummaries(ctx, m, slices.Concat(n.clusterSummaries(x), x.taskSummaries(), x.subset.summaries(&m.Scan)), x)
+	if x.tasksErr == nil {
+		m.checkErr = n.updateOpenProblems(ctx, x)
+	}
+	n.reportSummaries(ctx, m, slices.Concat(n.clusterSummaries(x), x.taskSummaries(), x.runSummaries(), x.subset.summaries(&m.Scan)), x)
 	n.enqueue(m, notices)
 	// Store the notices before sending them, so that they are not lost if this pod dies.
 	if err := n.save(ctx, m); err != nil {

@@ -140,6 +140,7 @@ func TestDeadVoterIsOneNoticeForTheOperators(t *testing.T) {
 		{Topic: core.TopicMembers, Setting: "member b", Problem: "unreachable"},
 		{Topic: core.TopicMembers, Setting: "voters", Problem: "2 of 3", Severe: true},
 	}
+	x.cluster = x.ClusterProblems()
 	team := Receiver{Prefixes: []string{"billing/"}}
 	for teamIsTold, receivers := range map[bool][]Receiver{true: {team}, false: {team, {Name: "ops"}}} {
 		found := (&Notifier{config: Config{Receivers: receivers}}).clusterSummaries(x)

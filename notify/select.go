@@ -105,35 +105,3 @@ func (x *snapshot) conditionsOf(j *core.JobStatus) (found []condition) {
 	}
 	return found
 }
-
-// postponesRecovery reports whether it is too early to tell that a reported problem of the job has
-// ended. A pause, a hold, a migration or a blocked store hides problems, and the upstream job of a join
-// can fail again.
-func (x *snapshot) postponesRecovery(j *core.JobStatus, c *alertState) bool {
-	if j.Paused != nil {
-		return !c.succeededSinceReports(j)
-	}
-	if c.runsStillFail(j) {
-		return true
-	}
-	if c.reported(Overdue) || c.reported(Unserved) {
-		return x.OnHold(&j.Job) || j.AwaitsMigration || x.Store.BlocksPods()
-	}
-	if !c.reported(Blocked) {
-		return false
-	}
-	wait := x.Join(j)
-	return wait != nil && (wait.Unsettled || x.Migrating || x.OnHold(&j.Job))
-}
-
-// runsStillFail reports whether a reported run still hangs or is retried, or was given up without a later
-// success. A pause or a cancellation restarts the count of the fire times that such a run blocks.
-func (c *alertState) runsStillFail(j *core.JobStatus) bool {
-	hangs := func(r core.RunStatus) bool { return r.State == core.RunStarted && r.Claimed.Before(c.Reported[Stuck]) }
-	retried := func(r core.RunStatus) bool { return explain.RetriedAttempt(&r) != nil }
-	givenUp := func(o core.Outcome) bool { return o.Kind == core.Cancelled && o.Ended.After(c.LastFailure) }
-	if c.reported(Failing) && !succeededSince(j, c.LastFailure) {
-		return slices.ContainsFunc(j.Pending, retried) || slices.ContainsFunc(j.Recent, givenUp)
-	}
-	return slices.ContainsFunc(j.Pending, hangs)
-}

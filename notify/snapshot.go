@@ -3,6 +3,7 @@ package notify
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -22,12 +23,12 @@ const (
 type snapshot struct {
 	*health.Cluster
 
-	tasks  []health.Problem
-	failed []string // IDs of the jobs and tasks that failed since about the last check, newest first
-	subset *subset  // nil if jobs holds every job
+	tasks   []health.Problem
+	cluster []health.Problem // of the pods and the store
+	failed  []string         // IDs of the jobs and tasks that failed since about the last check, newest first
+	subset  *subset          // nil if jobs holds every job
 
-	storeChecked bool  // this check has read the store's report
-	tasksErr     error // if it is set, the problems of tasks are unknown
+	tasksErr error // if it is set, the problems of tasks are unknown
 }
 
 // A scanState holds the positions of the reads that span several checks. Earlier versions of belfry
@@ -56,6 +57,7 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 		return nil, err
 	}
 	x := &snapshot{Cluster: health.NewCluster(v), failed: failed}
+	x.Open = m.openProblems(v)
 	if v.Census == nil {
 		m.Scan = scanState{}
 	} else {
@@ -68,7 +70,8 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 		return nil, err
 	}
 	n.checkStore(ctx, m, x)
-	x.tasksErr = x.ReadTasks(ctx, n.s)
+	x.cluster = x.ClusterProblems()
+	x.tasksErr = errors.Join(n.replaceExamples(ctx, x.Open), x.ReadTasks(ctx, n.s))
 	if x.tasksErr == nil {
 		x.tasks = x.TaskProblems()
 	}
@@ -79,11 +82,12 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 // that no check mistakes them for separate ones.
 func (n *Notifier) checkStore(ctx context.Context, m *state, x *snapshot) {
 	if x.Now.Sub(m.StoreChecked).Abs() <= health.StoreCheckInterval-checkInterval/2 {
+		x.StoreUnread = true
 		return
 	}
 	report, err := health.ReadStore(ctx, n.s, health.CheckOf(n.store))
 	x.Store = report
-	x.storeChecked = err == nil // the other problems are reported anyway
+	x.StoreUnread = err != nil // the other problems are reported anyway
 	if !report.BlocksPods() {
 		m.StoreChecked = x.Now
 	}

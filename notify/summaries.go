@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -79,12 +78,26 @@ func (a *summaryAlert) recoveries(name string, now time.Time) (notices []Notice)
 		if labels, found := a.Scan.Labels[receiver]; found {
 			notice.Labels = labels
 		}
+		notice.Problem = howItEnded(a.Problem)
 		if strings.HasPrefix(name, "* (") {
 			notice.Problem = "any jobs that still have the problem are reported one by one"
 		}
 		notices = append(notices, notice)
 	}
 	return notices
+}
+
+// howItEnded explains the recovery of a problem that can also end without a repair.
+func howItEnded(kind health.Kind) string {
+	switch kind { //nolint:exhaustive // the other recoveries need no explanation
+	case health.PodSilent:
+		return "the pod is back, or the other pods have removed it and recovered its runs"
+	case health.PodFailing:
+		return "the pod works again, or was cordoned or removed"
+	case health.JobRunFailed:
+		return "a later manual run has succeeded, or the failure was dismissed"
+	}
+	return ""
 }
 
 // update records the current form of a summary, and reports whether a notice is due.
@@ -116,37 +129,17 @@ func (x *snapshot) freezes(kind, queue string) bool {
 }
 
 // mayContinue reports whether it is too early to resolve an alert whose problem this check has not found.
-// In particular, pods forget their attempts and the trend of a backlog when they restart.
 func (n *Notifier) mayContinue(ctx context.Context, name string, a *summaryAlert, x *snapshot) bool {
 	switch {
-	case slices.Contains(health.StoreKinds(), a.Problem):
-		return !x.storeChecked
-	case x.tasksErr != nil && mayBeTask(name):
+	case x.isOpen(name), x.StoreUnread && slices.Contains(health.StoreKinds(), a.Problem), x.tasksErr != nil && mayBeTask(name):
 		return true
 	case len(a.Kinds) == 0:
 		return false
 	case slices.ContainsFunc(a.Kinds, func(kind string) bool { return x.freezes(kind, a.Queue) }):
 		return true
-	case a.Problem == health.TasksGrowing:
-		return slices.ContainsFunc(x.Backlogs(), func(b health.Backlog) bool { return health.TasksName(b.Oldest) == name && b.Count >= a.Tasks })
-	case a.Problem == health.TaskCrashes: // until the task is deleted or succeeds
-		task, err := n.s.Job(ctx, a.Example)
-		return !errors.Is(err, core.ErrNotFound) && (err != nil || len(task.Pending) > 0 || explain.TaskFailed(&task))
-	case a.Problem == health.TasksFailing:
-		return slices.ContainsFunc(x.tasks, func(p health.Problem) bool { return p.Subject == name }) || n.stillFailing(ctx, a.Example, x)
+	case a.Problem == health.JobRunFailed: // the job may be paused, or missing from the survey of a large store
+		j, err := n.s.Job(ctx, a.Example)
+		return !errors.Is(err, core.ErrNotFound) && (err != nil || j.IrregularFailure != nil && j.Labels[LabelNotify] != off)
 	}
-	return false
-}
-
-// stillFailing reports whether a task is being retried and no pod reports a later success of its handler.
-func (n *Notifier) stillFailing(ctx context.Context, id string, x *snapshot) bool {
-	task, err := n.s.Job(ctx, id)
-	if err != nil || len(task.Pending) == 0 {
-		return err != nil && !errors.Is(err, core.ErrNotFound)
-	}
-	failure := explain.LastFailedAttempt(&task)
-	laterSuccess := func(a core.Activity) bool {
-		return a.Tasks && a.Handler == task.Handler && a.Queue == subjectOf(&task.Job).queue && a.Succeeded.After(failure.Ended)
-	}
-	return failure != nil && !slices.ContainsFunc(x.Survey.Activity, laterSuccess)
+	return slices.ContainsFunc(x.tasks, func(p health.Problem) bool { return p.Subject == name }) // it has turned into a notice
 }

@@ -14,7 +14,7 @@ import (
 func (x *snapshot) taskSummaries() (found []summary) {
 	for i := range x.tasks {
 		p := &x.tasks[i]
-		if !isSelected(p) {
+		if !isSelected(p) || p.Unconfirmed {
 			continue
 		}
 		s := summary{Notice: noticeOfProblem(p), delay: delayOf(p)}
@@ -39,6 +39,22 @@ func (x *snapshot) taskSummaries() (found []summary) {
 	return found
 }
 
+// runSummaries returns a summary for each job with a failed run that was not its regular work. The alert
+// has a name of its own, so that it neither mutes nor prolongs an alert about the job's schedule.
+func (x *snapshot) runSummaries() (found []summary) {
+	for i := range x.Jobs {
+		j := &x.Jobs[i]
+		p := health.IrregularFailure(j)
+		if p == nil || j.Paused != nil || j.Labels[LabelNotify] == off {
+			continue
+		}
+		s := summary{Notice: noticeOf(j, &condition{Problem: *p, kind: Failing}, x.Now)}
+		s.Job, s.Link = j.ID+" (manual run)", "jobs/"+explain.PathSegment(j.ID)
+		found = append(found, s)
+	}
+	return found
+}
+
 // hasSummary reports whether a failed task is the subject of a problem of its own.
 func (x *snapshot) hasSummary(task string) bool {
 	return slices.ContainsFunc(x.tasks, func(p health.Problem) bool { return p.Subject == task })
@@ -50,7 +66,7 @@ const maxCauses = 3
 // clusterSummaries returns the summaries about the pods and the store. They go to the receivers without
 // filters or, if there are none, to all.
 func (n *Notifier) clusterSummaries(x *snapshot) (found []summary) {
-	problems := slices.DeleteFunc(x.ClusterProblems(), func(p health.Problem) bool { return !isSelected(&p) })
+	problems := slices.DeleteFunc(slices.Clone(x.cluster), func(p health.Problem) bool { return !isSelected(&p) || p.Unconfirmed })
 	slices.SortStableFunc(problems, func(a, b health.Problem) int { return cmp.Compare(b.Severity, a.Severity) })
 	broadcast := !slices.ContainsFunc(n.config.Receivers, func(r Receiver) bool { return r.matches(subject{}, nil) })
 
@@ -58,7 +74,7 @@ func (n *Notifier) clusterSummaries(x *snapshot) (found []summary) {
 	for i := range problems {
 		p := &problems[i]
 		s := summary{Notice: noticeOfProblem(p), delay: delayOf(p)}
-		s.Job, s.broadcast = clusterName(p), broadcast
+		s.Job, s.broadcast = clusterName(p.Kind, p.Subject), broadcast
 		if causes[s.Job] == nil {
 			found = append(found, s)
 		}
@@ -76,9 +92,9 @@ func (n *Notifier) clusterSummaries(x *snapshot) (found []summary) {
 
 // clusterName returns the name of a problem's summary. One cause often affects many pods or members, so
 // their problems share a name, unless the subjects are independent.
-func clusterName(p *health.Problem) string {
-	if p.Kind == health.StoreSetting || p.Kind == health.PodFailing {
-		return fmt.Sprintf("cluster (%s %s)", p.Kind, p.Subject)
+func clusterName(kind health.Kind, subject string) string {
+	if kind == health.StoreSetting || kind == health.PodFailing {
+		return fmt.Sprintf("cluster (%s %s)", kind, subject)
 	}
-	return fmt.Sprintf("cluster (%s)", p.Kind)
+	return fmt.Sprintf("cluster (%s)", kind)
 }

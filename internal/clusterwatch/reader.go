@@ -55,6 +55,7 @@ func (r *Reader) Complete(ctx context.Context, cluster *health.Cluster) error {
 type storeCheck struct {
 	read   time.Time
 	report health.StoreReport
+	known  bool         // report has been read
 	tokens []core.Token // without their names, which only an admin may see
 }
 
@@ -64,11 +65,12 @@ func (r *Reader) checkStore(ctx context.Context, cluster *health.Cluster) {
 	if time.Since(r.store.read) >= health.StoreCheckInterval {
 		r.store.read = time.Now()
 		if report, err := health.ReadStore(ctx, r, r.findings); err == nil {
-			r.store.report = report
+			r.store.report, r.store.known = report, true
 		}
 		r.readTokens(ctx)
 	}
 	cluster.Store, cluster.Tokens = r.store.report, r.store.tokens
+	cluster.StoreUnread = !r.store.known
 }
 
 func (r *Reader) findings(ctx context.Context) ([]core.Finding, error) {

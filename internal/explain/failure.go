@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -52,11 +53,33 @@ func Usually(recent []core.Outcome) int64 {
 	return all[len(all)/2]
 }
 
-// LastFailure returns the job's latest known failure, or nil.
+// RegularOutcomes yields the recent outcomes of the job's regular work, newest first.
+func RegularOutcomes(j *core.JobStatus) iter.Seq[*core.Outcome] {
+	return func(yield func(*core.Outcome) bool) {
+		for i := range j.Recent {
+			if o := &j.Recent[i]; o.Work == core.RegularWork && !yield(o) {
+				return
+			}
+		}
+	}
+}
+
+// InHistory returns the entry of the job's history for the same run as o, which can have more details.
+// It returns o if there is none.
+func InHistory(j *core.JobStatus, o *core.Outcome) *core.Outcome {
+	for i := range j.Recent {
+		if entry := &j.Recent[i]; entry.Job == o.Job && entry.Fire.Equal(o.Fire) {
+			return entry
+		}
+	}
+	return o
+}
+
+// LastFailure returns the latest known failure of the job's regular work, or nil.
 func LastFailure(j *core.JobStatus) *core.Outcome {
 	p := j.PodFailure
-	for i := range j.Recent {
-		if o := &j.Recent[i]; o.Job == j.ID && Bad(o.Kind) && (p == nil || o.Fire.Equal(p.Latest.Fire) && o.Error != "") {
+	for o := range RegularOutcomes(j) {
+		if o.Job == j.ID && Bad(o.Kind) && (p == nil || o.Fire.Equal(p.Latest.Fire) && o.Error != "") {
 			return o
 		}
 	}
@@ -66,12 +89,12 @@ func LastFailure(j *core.JobStatus) *core.Outcome {
 	return nil
 }
 
-// LastSuccess returns when the job last succeeded, or zero if that is unknown. While an every_pod
-// job fails on some pod, its successes on other pods do not count.
+// LastSuccess returns when the job's regular work last succeeded, or zero if that is unknown.
+// While an every_pod job fails on some pod, its successes on other pods do not count.
 func LastSuccess(j *core.JobStatus) time.Time {
 	var latest time.Time
-	for i := range j.Recent {
-		if o := &j.Recent[i]; o.Kind == core.Succeeded && (j.PodFailure == nil || o.Fire.Before(j.PodFailure.Since)) {
+	for o := range RegularOutcomes(j) {
+		if o.Kind == core.Succeeded && (j.PodFailure == nil || o.Fire.Before(j.PodFailure.Since)) {
 			latest = Later(latest, o.Ended)
 		}
 	}

@@ -6,18 +6,16 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// Streak returns the job's failures since its last success. Times is 0 if the job is not failing.
+// Streak returns the failures of the job's regular work. Times is 0 if the job is not failing.
 func Streak(j *core.JobStatus) core.FailureStreak {
-	visible, ended := streakInHistory(j)
 	switch {
-	case j.PodFailure == nil && ended && visible.Times == 0: // the success may be that of a run with a custom payload
-		return core.FailureStreak{}
 	case j.FailureStreak != nil:
 		return *j.FailureStreak
 	case j.PodFailure != nil:
 		return core.FailureStreak{Times: j.PodFailure.Times, Since: j.PodFailure.Since}
 	}
 	// The status may come from an older server, which reports no streak.
+	visible, ended := streakInHistory(j)
 	failures := j.Counts.Failed + j.Counts.TimedOut + j.Counts.Lost
 	visible.AtLeast = !ended && visible.Times > 0 && failures > uint64(visible.Times)
 	return visible
@@ -26,8 +24,7 @@ func Streak(j *core.JobStatus) core.FailureStreak {
 // streakInHistory counts the latest failures in j.Recent, and reports whether a success precedes
 // them there.
 func streakInHistory(j *core.JobStatus) (streak core.FailureStreak, ended bool) {
-	for i := range j.Recent {
-		o := &j.Recent[i]
+	for o := range RegularOutcomes(j) {
 		if o.Kind == core.Succeeded {
 			return streak, true
 		}

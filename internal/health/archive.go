@@ -83,7 +83,7 @@ func (c *Cluster) archiveProblems() (found []Problem) {
 			who += ", since " + explain.UTC(p.Since)
 		}
 		found = append(found, Problem{
-			Kind: Archive, Subject: string(Archive), Severity: severeIf(p.Severe), Since: p.Since,
+			Kind: Archive, Subject: string(Archive), Severity: severeIf(p.Severe), Since: p.Since, reporter: p.Pods[0],
 			Cause: fmt.Sprintf("it %s (%s): %s", p.Title, who, p.Detail), Remedy: p.Remedy,
 		})
 	}

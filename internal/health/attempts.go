@@ -141,10 +141,14 @@ func (c *Cluster) setFailingExample(p *Problem, task *core.JobStatus) {
 	p.Task = task
 	p.Cause = fmt.Sprintf("every recent attempt of the handler %s in the queue %s has failed: %s",
 		task.Handler, queueOf(&task.Job), explain.CauseOf(c.latestFailure(task)))
-	p.Remedy = fixError(task.ID, retryTask(task.ID))
+	p.Remedy = c.failingTaskRemedy(task)
+}
+
+func (c *Cluster) failingTaskRemedy(task *core.JobStatus) Remedy {
 	if explain.TaskExpired(task, c.Now) {
-		p.Remedy = fixError(task.ID, Advise("enqueue a new task, because that one has expired"))
+		return fixError(task.ID, Advise("enqueue a new task, because that one has expired"))
 	}
+	return fixError(task.ID, retryTask(task.ID))
 }
 
 // latestFailure returns the latest attempt of a task that is being retried or has just failed for good.
@@ -177,7 +181,7 @@ func (c *Cluster) failingPods() (found []Problem) {
 			cause := fmt.Sprintf("its last %d attempts of the handler %s in the queue %s failed, whereas pod %s completes them",
 				failed.Count, a.Handler, a.Queue, PodOf(c.Pods, pods[working].Session).Name)
 			p := podProblem(PodFailing, Severe, pod, cause, failingPodRemedy(pod))
-			p.Since = failed.First
+			p.Since, p.attempts = failed.First, a
 			found = append(found, p)
 		}
 	}

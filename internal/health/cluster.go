@@ -19,6 +19,9 @@ type Cluster struct {
 	Tokens      []core.Token
 	OwnToken    core.Token // the times of the caller's token, if the caller may not list Tokens
 
+	Open        []core.OpenProblem // see open.go
+	StoreUnread bool               // Store is empty only because it was not read
+
 	tasks KnownJobs // the tasks that the queues and the pods' activity name
 }
 
@@ -29,7 +32,7 @@ func NewCluster(survey *core.Survey) *Cluster {
 	if survey.Maintenance != nil {
 		judge.Holds = survey.Maintenance.Holds
 	}
-	return &Cluster{Judge: judge, Survey: survey, tasks: KnownJobs{}}
+	return &Cluster{Judge: judge, Survey: survey, Open: currentOpenProblems(survey), tasks: KnownJobs{}}
 }
 
 // Problems returns all problems.
@@ -50,7 +53,8 @@ func (c *Cluster) ClusterProblems() []Problem {
 			return all
 		}
 	}
-	return slices.Concat(all, c.withoutSymptoms(c.podProblems()), c.maintenanceProblems(), c.overrideProblems(), c.archiveProblems(), c.calendarProblems())
+	all = slices.Concat(all, c.withoutSymptoms(c.podProblems()), c.maintenanceProblems(), c.overrideProblems(), c.archiveProblems(), c.calendarProblems())
+	return c.withOpenProblems(all, AreaPods, AreaCluster)
 }
 
 // ProblemsOf returns the problems that concern one job or task.

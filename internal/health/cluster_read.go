@@ -14,7 +14,7 @@ const MaxFailedTasks = 10_000
 // These limits bound the single jobs that a Cluster reads.
 const (
 	maxUpstreamReads = 200
-	maxTaskReads     = 200
+	maxTaskReads     = 200 + core.MaxOpenProblems
 )
 
 // A Source reads the facts of a cluster. It has the methods of [core.Scheduler].
@@ -77,7 +77,7 @@ func (c *Cluster) ReadTasks(ctx context.Context, s Source) error {
 	}
 
 	reads := 0
-	for _, id := range slices.Concat(c.crashers(), c.failingExamples(), c.oldestReadyTasks()) {
+	for _, id := range slices.Concat(c.crashers(), c.failingExamples(), c.openTasks(), c.oldestReadyTasks()) {
 		if _, known := c.tasks[id]; known || reads == maxTaskReads {
 			continue
 		}

@@ -62,7 +62,7 @@ func (x *Judge) JobProblems(j *core.JobStatus) []Problem {
 	add(x.delay(j), x.hungRun(j))
 	if j.Paused == nil && !j.Deleted {
 		add(x.ratedFailure(j), x.blockedJoin(j), x.aheadOfClock(j))
-		add(x.silence(j, found), skipping(j), removed(j), x.riskySetting(j))
+		add(x.silence(j, found), IrregularFailure(j), skipping(j), removed(j), x.riskySetting(j))
 	}
 	add(miscounted(j))
 	return x.withoutSymptoms(found)
@@ -84,7 +84,7 @@ func (x *Judge) isOverdue(j *core.JobStatus) bool {
 
 // delay returns the problem that keeps the job from starting its runs, or nil.
 func (x *Judge) delay(j *core.JobStatus) *Problem {
-	for _, o := range x.Obstacles(&Work{Job: j}) {
+	for _, o := range x.Obstacles(&Waiting{Job: j}) {
 		switch {
 		case o.Kind == ObstacleUnserved && hasWork(j):
 			p := x.unservedProblem(&j.Job, o)
@@ -96,7 +96,7 @@ func (x *Judge) delay(j *core.JobStatus) *Problem {
 			return x.backpressure(j, o.Limit)
 		}
 	}
-	if waitsForOwnRun := len(j.Pending) > 0 && j.Overlap != core.OverlapAllow; j.Paused != nil || waitsForOwnRun || !x.isOverdue(j) {
+	if j.Paused != nil || waitsForOwnRun(j) || !x.isOverdue(j) {
 		return nil
 	}
 	return &Problem{
@@ -104,6 +104,15 @@ func (x *Judge) delay(j *core.JobStatus) *Problem {
 		Cause:  "a suitable pod is running, but no pod has claimed the trigger",
 		Remedy: Advise("start another pod, or raise --concurrency or --reserved-workers; if workers are free, check the pods' logs"),
 	}
+}
+
+// waitsForOwnRun reports whether a live run explains why the job's fire time is unclaimed. A manual run
+// that waits for a worker does not, because it has the same problem.
+func waitsForOwnRun(j *core.JobStatus) bool {
+	explains := func(r core.RunStatus) bool {
+		return r.State != core.RunQueued || !explain.IsManual(r.Fire) || j.Group != "" || j.EveryPod != ""
+	}
+	return j.Overlap != core.OverlapAllow && slices.ContainsFunc(j.Pending, explains)
 }
 
 // unservedProblem is only a notice during a hold, in which the pods may be down on purpose.
@@ -156,6 +165,9 @@ func (x *Judge) silence(j *core.JobStatus, others []Problem) *Problem {
 		Kind: JobSilent, Severity: Severe, Since: j.SuccessTimer,
 		Cause:  fmt.Sprintf("no successful run since %s; expected one within %s", since, timetext.Short(limit)),
 		Remedy: Advise("check the job's schedule, and ", runJob(j.ID)),
+	}
+	if slices.ContainsFunc(j.Recent, func(o core.Outcome) bool { return o.Kind == core.Succeeded && o.Work != core.RegularWork }) {
+		p.Cause += "; runs with custom values and backfills of past times do not count"
 	}
 	if len(others) > 0 {
 		p.CausedBy = cmp.Or(others[0].CausedBy, j.ID)

@@ -15,7 +15,7 @@ const (
 	recentFailure = 24 * time.Hour   // an older failure is no longer severe
 )
 
-// IsFailing reports whether an enabled job has failed since its last success.
+// IsFailing reports whether an enabled job has failed at its regular work since its last success.
 func IsFailing(j *core.JobStatus) bool {
 	return j.Problem == "" && j.Paused == nil && (j.PodFailure != nil || explain.Streak(j).Times > 0)
 }
@@ -56,7 +56,8 @@ func (x *Judge) lastingRetries(j *core.JobStatus) *Problem {
 		failingTime := x.timeSince(since, &j.Job)
 		missed, _ := missedDuring(j, failingTime)
 		missed += len(j.Pending) - 1 // runs that may overlap pile up instead
-		if failingTime < longRun || failingTime < veryLongRun && missed < manyFireTimes {
+		harmless := r.Work != core.RegularWork && missed == 0
+		if harmless || failingTime < longRun || failingTime < veryLongRun && missed < manyFireTimes {
 			continue
 		}
 		last := explain.RetriedAttempt(r)
@@ -96,8 +97,7 @@ func (x *Judge) latestCause(j *core.JobStatus) string {
 		o := explain.LastFailure(j)
 		return explain.OnPod(o, cmp.Or(x.textOf(o), explain.CauseOf(o)))
 	}
-	for i := range j.Recent {
-		o := &j.Recent[i]
+	for o := range explain.RegularOutcomes(j) {
 		if explain.Bad(o.Kind) {
 			return cmp.Or(explain.CauseOf(o), x.textOf(o), "the run "+explain.OutcomePhrase(o.Kind))
 		}

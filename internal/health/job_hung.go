@@ -15,16 +15,23 @@ const (
 	longFactor    = 5           // multiple of the longest recent run that counts as unusually long
 	manyFireTimes = 10          // a run is severe once it has blocked this many fire times or runs
 	veryLongRun   = time.Hour   // or any of them, after this long
+
+	// lateResult is how long an unusually long run of the regular work takes before it is severe even if
+	// it blocks nothing. A nightly job would otherwise block nothing until the next night.
+	lateResult = 15 * time.Minute
 )
 
 // hungRun returns the problem of a job whose runs do not end, or nil.
 func (x *Judge) hungRun(j *core.JobStatus) *Problem {
+	var first *Problem
 	for i := range j.Pending {
-		if p := x.RunProblem(j, &j.Pending[i]); p != nil {
+		p := x.RunProblem(j, &j.Pending[i])
+		if p != nil && p.IsSevere() {
 			return p
 		}
+		first = cmp.Or(first, p)
 	}
-	return x.replacedRuns(j)
+	return cmp.Or(first, x.replacedRuns(j))
 }
 
 // replacedRuns returns a problem if each recent run has lasted until the next fire time replaced it. That
@@ -34,8 +41,7 @@ func (x *Judge) replacedRuns(j *core.JobStatus) *Problem {
 		return nil
 	}
 	replaced, since := 0, time.Time{}
-	for i := range j.Recent {
-		o := &j.Recent[i]
+	for o := range explain.RegularOutcomes(j) {
 		if o.Kind == core.SkippedOverlap || o.Kind == core.SkippedMisfire {
 			continue
 		}
@@ -75,8 +81,10 @@ func (x *Judge) RunProblem(j *core.JobStatus, r *core.RunStatus) *Problem {
 	if blocks {
 		cause += ", while " + effect
 	}
+	awaited := r.Work == core.RegularWork && !j.LastSuccess.After(r.Claimed) // no overlapping run has done the work
+	late := awaited && took >= lateResult && !explain.LastSuccess(j).IsZero()
 	return &Problem{
-		Kind: JobHung, Severity: severeIf(blocks), Since: r.Claimed, Cause: cause,
+		Kind: JobHung, Severity: severeIf(blocks || late), Since: r.Claimed, Cause: cause,
 		Remedy: Advise("give the job a timeout, and end this run ", withCancelRun(j.ID, r.Fire)),
 	}
 }
@@ -145,10 +153,10 @@ func queuedBehind(j *core.JobStatus, r *core.RunStatus) (count int) {
 	return count
 }
 
-// longest returns the longest duration among a job's recent runs that ended by themselves.
+// longest returns the longest duration among a job's recent regular runs that ended by themselves.
 func longest(job *core.JobStatus) (most time.Duration) {
-	for i := range job.Recent {
-		if o := &job.Recent[i]; !o.Started.IsZero() && (o.Kind == core.Succeeded || o.Kind == core.Failed) {
+	for o := range explain.RegularOutcomes(job) {
+		if !o.Started.IsZero() && (o.Kind == core.Succeeded || o.Kind == core.Failed) {
 			most = max(most, o.Ended.Sub(o.Started))
 		}
 	}

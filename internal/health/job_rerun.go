@@ -21,9 +21,12 @@ func rerunAdvice(j *core.JobStatus) Remedy {
 		return manualRunAdvice(j)
 	}
 	var failed []core.Outcome
-	for i := 0; i < len(j.Recent) && j.Recent[i].Kind != core.Succeeded; i++ {
-		if explain.Bad(j.Recent[i].Kind) {
-			failed = append(failed, j.Recent[i])
+	for o := range explain.RegularOutcomes(j) {
+		if o.Kind == core.Succeeded {
+			break
+		}
+		if explain.Bad(o.Kind) {
+			failed = append(failed, *o)
 		}
 	}
 	if times := latestRange(j, failed); !times.last.IsZero() {
@@ -35,10 +38,12 @@ func rerunAdvice(j *core.JobStatus) Remedy {
 func manualRunAdvice(j *core.JobStatus) Remedy {
 	run := runJob(j.ID)
 	switch {
-	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Cause == core.CauseManual }):
+	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Cause == core.CauseManual && r.Work == core.RegularWork }):
 		return Advise("wait for the run that is already in progress")
+	case len(j.Params) > 0 && (j.Schedule != core.Manual() || j.Join != nil):
+		return Advise(run, " without changing its parameters")
 	case len(j.Params) > 0:
-		return Advise(run, " with the intended parameter values")
+		return Advise(run, " with the intended parameter values, which are the defaults if an upstream job starts it")
 	case j.Schedule == core.Manual():
 		return Advise("backfill any scheduled jobs upstream if you need the original time; for the present time, ", run)
 	}

@@ -29,7 +29,7 @@ func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	if j.Join == nil || len(j.Join.Missing) == 0 || j.Deleted || j.Problem != "" {
 		return nil
 	}
-	w := &JoinWait{}
+	w := &JoinWait{Unsettled: x.hasRoundInProgress(j)}
 	for _, id := range j.Join.Missing {
 		m := x.missingJob(j, id)
 		w.Missing = append(w.Missing, m)
@@ -45,6 +45,13 @@ func (x *Judge) Join(j *core.JobStatus) *JoinWait {
 	}
 	w.summarize(x.windowObstacle(j))
 	return w
+}
+
+// hasRoundInProgress reports whether work in progress keeps the rules about the time window from
+// judging a join.
+func (x *Judge) hasRoundInProgress(join *core.JobStatus) bool {
+	busy := func(id string) bool { return x.Required[id] != nil && mayDeliver(x.Required[id]) }
+	return join.RequiresWithin > 0 && (hasStandardRun(join) || slices.ContainsFunc(join.Requires, busy))
 }
 
 // isLastRound reports whether the job has been triggered, and all of its upstream jobs have finished

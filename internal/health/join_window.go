@@ -20,7 +20,7 @@ const maxScheduleSteps = 400
 // windowObstacle explains how the time window keeps a join from running.
 func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 	unknown := func(id string) bool { return x.Required[id] == nil || x.Required[id].Problem != "" }
-	if join.RequiresWithin == 0 || len(join.Pending) > 0 || slices.ContainsFunc(join.Requires, unknown) {
+	if join.RequiresWithin == 0 || hasStandardRun(join) || slices.ContainsFunc(join.Requires, unknown) {
 		return Obstacle{}
 	}
 
@@ -52,17 +52,28 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 	return Obstacle{}
 }
 
+// hasStandardRun reports whether the job has a live run without custom values, which may repair a round.
+func hasStandardRun(j *core.JobStatus) bool {
+	return slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Work != core.CustomWork })
+}
+
+// mayDeliver reports whether a required job has work in progress that may repair a round.
+func mayDeliver(upstream *core.JobStatus) bool {
+	return hasStandardRun(upstream) || len(upstream.Fills) > 0 || upstream.Downstream != nil
+}
+
 // missedOutcomes returns the failures and skips of a required job that have cost the join a run since
 // lastRun, newest first. It returns none while that job has work in progress.
 func (x *Judge) missedOutcomes(join, upstream *core.JobStatus, lastRun time.Time) (missed []core.Outcome) {
-	if len(upstream.Pending)+len(upstream.Fills) > 0 || upstream.Downstream != nil {
+	if mayDeliver(upstream) {
 		return nil
 	}
 	for i := range upstream.Recent {
 		o := &upstream.Recent[i]
 		fire := timeOf(upstream, o)
 		skippedInAdvance := o.Kind == core.SkippedMisfire && fire.After(o.Ended)
-		if o.Kind == core.Succeeded || skippedInAdvance || !o.Ended.After(lastRun) || x.Now.Sub(fire) <= join.RequiresWithin {
+		harmless := o.Kind == core.Succeeded || o.Work == core.CustomWork || skippedInAdvance
+		if harmless || !o.Ended.After(lastRun) || x.Now.Sub(fire) <= join.RequiresWithin {
 			continue
 		}
 		// A round without any success is reported only after a rerun has cleared the job's own failure.
@@ -76,14 +87,14 @@ func (x *Judge) missedOutcomes(join, upstream *core.JobStatus, lastRun time.Time
 	return missed
 }
 
-// lastRegularRun returns when a join last ran for another reason than a backfill. The repair of one round
-// says nothing about the others.
+// lastRegularRun returns when a join last ran for a regular round. The repair of one round says nothing
+// about the others, and neither does a run after an upstream run with custom values.
 func (x *Judge) lastRegularRun(join *core.JobStatus) time.Time {
 	last := join.LastSuccess
 	for i := range join.Recent {
 		switch o := &join.Recent[i]; {
-		case o.Started.IsZero():
-		case x.wasBackfilled(join, o.Nominal):
+		case o.Started.IsZero(), o.Work == core.CustomWork:
+		case x.isIrregularRound(join, o.Nominal):
 			last = time.Time{}
 		default:
 			return o.Started
@@ -98,10 +109,12 @@ func (x *Judge) lastRegularRun(join *core.JobStatus) time.Time {
 	return last
 }
 
-// wasBackfilled reports whether a required job has a backfilled run in the round of the given time.
-func (x *Judge) wasBackfilled(join *core.JobStatus, round time.Time) bool {
+// isIrregularRound reports whether a required job has a backfilled or customized success in the
+// round of the given time.
+func (x *Judge) isIrregularRound(join *core.JobStatus, round time.Time) bool {
 	inRound := func(o core.Outcome) bool {
-		return o.Cause == core.CauseBackfill && round.Sub(o.Nominal).Abs() <= join.RequiresWithin
+		irregular := o.Cause == core.CauseBackfill || o.Work == core.CustomWork && o.Kind == core.Succeeded
+		return irregular && round.Sub(o.Nominal).Abs() <= join.RequiresWithin
 	}
 	return slices.ContainsFunc(join.Requires, func(id string) bool { return slices.ContainsFunc(x.Required[id].Recent, inRound) })
 }
@@ -116,13 +129,22 @@ func (x *Judge) successesAround(join *core.JobStatus, at time.Time) (succeeded [
 		}
 		switch {
 		case slices.ContainsFunc(join.Join.Succeeded, func(s core.UpstreamSuccess) bool { return s.Job == required && near(s.Nominal) }),
-			slices.ContainsFunc(history, func(o core.Outcome) bool { return o.Kind == core.Succeeded && near(cmp.Or(o.Nominal, o.Fire)) }):
+			slices.ContainsFunc(history, func(o core.Outcome) bool { return near(cmp.Or(o.Nominal, o.Fire)) && succeededFor(&o, join, at) }):
 			succeeded = append(succeeded, required)
 		case !slices.ContainsFunc(history, func(o core.Outcome) bool { return near(cmp.Or(o.Nominal, o.Fire)) || near(o.Through) }):
 			return nil, false
 		}
 	}
 	return succeeded, true
+}
+
+// succeededFor reports whether an outcome of a required job is a success that the round of the given time
+// can use. It cannot if the join had already run with that success.
+func succeededFor(o *core.Outcome, join *core.JobStatus, round time.Time) bool {
+	usedEarlier := func(run core.Outcome) bool {
+		return !run.Started.IsZero() && run.Work != core.CustomWork && !run.Fire.Before(o.Ended) && run.Fire.Before(round)
+	}
+	return o.Kind == core.Succeeded && o.Work != core.CustomWork && !slices.ContainsFunc(join.Recent, usedEarlier)
 }
 
 // schedulesNeverMeet reports whether all required jobs have fixed fire times, and the search finds no

@@ -29,6 +29,7 @@ const (
 	TasksOld        Kind = "tasks-old"
 	TaskCrashes     Kind = "task-crashes"
 	TasksFailed     Kind = "tasks-failed"
+	JobRunFailed    Kind = "job-run-failed"
 	JobSkipping     Kind = "job-skipping"
 	JobRemoved      Kind = "job-removed"
 	JobSetting      Kind = "job-setting"
@@ -98,6 +99,7 @@ var kinds = []kindInfo{
 	{TasksOld, AreaTasks, "%s may start out of order", ""},
 	{TaskCrashes, AreaTasks, "A task crashes its pods", ""},
 	{TasksFailed, AreaTasks, "%s has failed", "%s have failed"},
+	{JobRunFailed, AreaJobs, "A manual run of %s failed", "Manual runs of %s failed"},
 	{JobSkipping, AreaJobs, "%s cannot keep up with its schedule", "%s cannot keep up with their schedules"},
 	{JobRemoved, AreaJobs, "%s was removed from its job file", "%s were removed from their job file"},
 	{JobSetting, AreaJobs, "%s has a risky setting", "%s have risky settings"},
@@ -137,7 +139,7 @@ func (k Kind) Area() Area { return kinds[k.rank()].area }
 // IsFault reports whether a problem of this kind means that work has failed or a machine is down, even
 // if it is only a notice. Other notices are about settings, load or maintenance.
 func (k Kind) IsFault() bool {
-	return slices.Contains([]Kind{JobFailing, TasksFailing, TasksFailed, PodFailing, PodSilent, StoreMembers}, k)
+	return slices.Contains([]Kind{JobFailing, JobRunFailed, TasksFailing, TasksFailed, PodFailing, PodSilent, StoreMembers}, k)
 }
 
 func (k Kind) rank() int {

@@ -41,7 +41,7 @@ type Obstacle struct {
 
 // Obstacles returns everything that keeps work from starting once it is due, the most fundamental
 // obstacle first. If the list is empty, the work only waits for a pod to claim it.
-func (x *Judge) Obstacles(w *Work) []Obstacle {
+func (x *Judge) Obstacles(w *Waiting) []Obstacle {
 	job := &w.Job.Job
 	blocking := explain.BlockingRun(w.Job, w.Run)
 	limit := w.backpressure(blocking)

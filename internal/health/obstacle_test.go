@@ -26,7 +26,7 @@ func TestObstaclesKeepTheirOrder(t *testing.T) {
 		SuspectsWait: []string{core.DefaultQueue},
 	}
 	x := &Judge{Now: now, Overrides: []core.Override{{Group: "g", Hold: true}, {Queue: core.DefaultQueue, Rate: rate}}}
-	w := &Work{Job: task, Run: &task.Pending[1], BehindTask: true, Group: core.GroupStatus{Starts: 1, Places: []core.GroupPlace{{Job: "work~0"}}}}
+	w := &Waiting{Job: task, Run: &task.Pending[1], BehindTask: true, Group: core.GroupStatus{Starts: 1, Places: []core.GroupPlace{{Job: "work~0"}}}}
 	w.Run.Queue = core.DefaultQueue
 
 	for _, step := range []struct {

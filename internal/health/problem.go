@@ -51,6 +51,12 @@ type Problem struct {
 	Pod     *core.Pod       // set in AreaPods
 	Jobs    []string        // jobs whose runs a silent pod holds
 	Backlog *Problem        // the wait of the same tasks, which is not listed if their failures explain it
+
+	// Unconfirmed is true if the problem was found earlier, and there is now no evidence either way.
+	Unconfirmed bool
+
+	attempts *core.Activity // the attempts that fail on Pod
+	reporter *core.Pod      // a pod that has a problem in AreaCluster
 }
 
 // IsSevere reports whether the severity is [Severe].

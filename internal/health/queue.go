@@ -6,7 +6,7 @@ import "github.com/belfry-io/belfry/core"
 type QueueReport struct {
 	core.QueueStatus
 
-	Drain    int64          `json:"drain_ms,omitempty"` // estimated time until the backlog ends; 0 if it is not shrinking
+	Drain    int64          `json:"drain_ms,omitempty"` // estimated time until the backlog ends; 0 if it cannot be predicted
 	Problems []QueueProblem `json:"problems"`
 }
 

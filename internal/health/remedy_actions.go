@@ -172,6 +172,10 @@ func errorOf(id string) Remedy {
 	return action("the error that "+command("why", id)+" shows", jobLink("the error", id))
 }
 
+func errorOfRun(id string, fire time.Time) Remedy {
+	return action("the error that "+command("why", id, explain.Instant(fire))+" shows", runLink("the error", id, fire))
+}
+
 func whyOfEach() Remedy {
 	return action(command("why JOB"), plain("its page"))
 }

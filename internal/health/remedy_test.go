@@ -29,6 +29,7 @@ func exampleActions() map[string][]Remedy {
 		"deleteJob":         {deleteJob("a")},
 		"deleteTask":        {deleteTask("h~1")},
 		"errorOf":           {errorOf("a")},
+		"errorOfRun":        {errorOfRun("a", fire)},
 		"maintenanceStatus": {maintenanceStatus()},
 		"retryFailedTasks":  {retryFailedTasks(""), retryFailedTasks("h")},
 		"retryTask":         {retryTask("http~web/1")},

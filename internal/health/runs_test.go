@@ -30,7 +30,9 @@ func TestRunProblems(t *testing.T) {
 		{"short", 55 * time.Second, 55, nil, ""},
 		{"hangs", time.Hour, 3600, []core.Outcome{skipped, ok}, "severe: job-hung: running for 1h0m0s on p (recent runs took at most 10s), while 3600 fire times passed"},
 		{"first run hangs", time.Hour, 60, nil, "severe: job-hung: running for 1h0m0s on p, while 60 fire times passed"},
-		{"long", time.Hour, 0, []core.Outcome{ok}, "notice: job-hung: running for 1h0m0s on p (recent runs took at most 10s)"},
+		{"long", 14 * time.Minute, 0, []core.Outcome{ok}, "notice: job-hung: running for 14m0s on p (recent runs took at most 10s)"},
+		{"late", 15 * time.Minute, 0, []core.Outcome{ok}, "severe: job-hung: running for 15m0s on p (recent runs took at most 10s)"},
+		{"long after quick failures", time.Hour, 0, []core.Outcome{ended(core.Failed, time.Second)}, "notice: job-hung: running for 1h0m0s on p (recent runs took at most 1s)" + "notice: job-failing: the run failed"},
 		{"long, and nothing to compare with", 10 * time.Hour, 0, nil, ""},
 		{"failing", 0, 0, []core.Outcome{bad, skipped, bad, bad, ok}, "severe: job-failing: the run failed"},
 		{"only run failed", 0, 0, []core.Outcome{bad}, "notice: job-failing: the run failed"},
@@ -103,13 +105,16 @@ func TestHungRunWithoutOverdueFireTimes(t *testing.T) {
 		"many behind first run":  {manual, 2 * time.Minute, 10, nil, false},
 		"one queued":             {manual, 2 * time.Minute, 1, quick, false},
 		"one behind a long run":  {manual, time.Hour, 1, quick, true},
-		"none queued":            {manual, time.Hour, 0, quick, false},
+		"none queued":            {manual, 14 * time.Minute, 0, quick, false},
 		"every pod":              {core.Job{EveryPod: "*", Schedule: everyMinute}, 11 * time.Minute, 0, quick, true},
-		"every pod, nightly":     {core.Job{EveryPod: "*", Schedule: core.Cron("0 0 * * *", "UTC")}, 3 * time.Hour, 0, quick, false},
+		"every pod, nightly":     {core.Job{EveryPod: "*", Schedule: core.Cron("0 0 * * *", "UTC")}, 3 * time.Hour, 0, quick, true},
 		"every pod, overlapping": {core.Job{EveryPod: "*", Schedule: everyMinute, Overlap: core.OverlapAllow}, time.Hour, 1, quick, false},
 	} {
 		job := core.JobStatus{Job: c.job, Next: c.job.Schedule.Next(now), Recent: c.recent}
 		job.Pending = []core.RunStatus{{Run: core.Run{Claimed: now.Add(-c.running)}, State: core.RunStarted}}
+		if c.job.Overlap == core.OverlapAllow {
+			job.LastSuccess = now
+		}
 		for range c.queued {
 			job.Pending = append(job.Pending, core.RunStatus{State: core.RunQueued})
 		}

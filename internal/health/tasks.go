@@ -28,6 +28,15 @@ func TasksName(j *core.JobStatus) string {
 	return fmt.Sprintf("%s (queue %s)", TaskPattern(j), queueOf(&j.Job))
 }
 
+// HandlerOfTask returns the handler that the ID of an enqueued task names, or "" for any other ID.
+func HandlerOfTask(id string) string {
+	handler, _, isTask := strings.Cut(id, jobsyntax.TaskMark)
+	if !isTask || strings.Contains(id, RunOfInfix) {
+		return ""
+	}
+	return handler
+}
+
 // TaskProblems returns the problems of tasks, at most one for each subject.
 func (c *Cluster) TaskProblems() []Problem {
 	found := c.failingTasks()
@@ -45,11 +54,16 @@ func (c *Cluster) TaskProblems() []Problem {
 			found[i].Backlog = p
 		}
 	}
-	found = slices.Concat(found, c.blockedGroups(), c.oldTasks())
+	found = slices.Concat(found, c.blockedGroups(), c.oldTasks(), c.crashingTasks())
+	found = c.withoutSymptoms(c.withOpenProblems(found, AreaTasks))
 
-	crashing := c.crashingTasks()
-	found = append(c.withoutSymptoms(found), crashing...)
-	if c.FailedTasks > len(crashing) {
+	crashing := 0
+	for i := range found {
+		if found[i].Kind == TaskCrashes {
+			crashing++
+		}
+	}
+	if c.FailedTasks > crashing {
 		found = append(found, c.failedTasks())
 	}
 	return found
@@ -71,11 +85,15 @@ func (c *Cluster) crashingTasks() (found []Problem) {
 			found = append(found, Problem{
 				Kind: TaskCrashes, Subject: id, Severity: Severe, Since: explain.TaskOutcome(task).Ended, Task: task,
 				Cause:  "every pod that ran " + id + " died, so it is no longer attempted",
-				Remedy: Advise("correct its handler or payload before any retry, or remove it ", withTaskDelete(id)),
+				Remedy: crasherRemedy(id),
 			})
 		}
 	}
 	return found
+}
+
+func crasherRemedy(id string) Remedy {
+	return Advise("correct its handler or payload before any retry, or remove it ", withTaskDelete(id))
 }
 
 // failedTasks reports the tasks without retries left. The queues complete a count that has stopped early.
@@ -105,10 +123,7 @@ func FailedTasksRemedy(example string) Remedy {
 	if strings.Contains(example, RunOfInfix) {
 		return fixError(example, retryTask(example))
 	}
-	handler, _, isTask := strings.Cut(example, jobsyntax.TaskMark)
-	if !isTask {
-		handler = ""
-	}
+	handler := HandlerOfTask(example)
 	return Advise("correct the errors that ", taskList("failed", handler),
 		" shows, delete any tasks that have expired or crash their pods, and ", retryFailedTasks(handler))
 }

@@ -145,7 +145,7 @@ func rules() []rule {
 		{dir: "internal/joblinks", own: []string{"core", health, "internal/paramclass", timetext}},
 		{dir: "internal/paramclass", own: []string{"core"}},
 		{dir: why, own: []string{"archive", "core", explain, health, termtext, timetext}},
-		{dir: health, own: []string{"core", expiry, explain, timetext, jobsyntax}},
+		{dir: health, own: []string{"core", cliptext, expiry, explain, timetext, jobsyntax}},
 		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},

@@ -279,7 +279,7 @@ func (f *Facts) explainPods(e *Explanation) {
 			text += "; this is the claim order at " + explain.UTC(f.orderTime) + ", not at the due time"
 		}
 		e.add("pods", "%s", text)
-	default:
+	case f.outcome == nil || f.outcome.Pod == "":
 		e.add("pods", "no pod is known to have served queue %s at that time", cmp.Or(f.job.Queue, core.DefaultQueue))
 	}
 	if f.run != nil && f.run.State >= core.RunClaimed || f.outcome != nil {

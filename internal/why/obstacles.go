@@ -17,8 +17,8 @@ func (f *Facts) judge() *health.Judge {
 	return &health.Judge{Now: f.now, Pods: f.pods, Overrides: f.overrides}
 }
 
-func (f *Facts) work() *health.Work {
-	return &health.Work{Job: &f.job, Run: f.run, Group: f.group, BehindTask: f.inFront != ""}
+func (f *Facts) work() *health.Waiting {
+	return &health.Waiting{Job: &f.job, Run: f.run, Group: f.group, BehindTask: f.inFront != ""}
 }
 
 func (f *Facts) obstacles() []health.Obstacle { return f.judge().Obstacles(f.work()) }

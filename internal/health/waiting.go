@@ -5,9 +5,9 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
-// Work is a run or a fire time that has not started. Only Job is required. A fact that was not read
+// A Waiting is a run or a fire time that has not started. Only Job is required. A fact that was not read
 // causes no [Obstacle].
-type Work struct {
+type Waiting struct {
 	Job *core.JobStatus
 	Run *core.RunStatus // an element of Job.Pending; nil for a fire time that no pod has claimed
 
@@ -16,7 +16,7 @@ type Work struct {
 }
 
 // GroupLimit returns the concurrency limit that is in effect for the job.
-func (w *Work) GroupLimit() int {
+func (w *Waiting) GroupLimit() int {
 	for i := range w.Group.Overrides {
 		if limit := w.Group.Overrides[i].Limit; limit > 0 && !w.Job.Ordered {
 			return limit
@@ -28,7 +28,7 @@ func (w *Work) GroupLimit() int {
 }
 
 // GroupRate returns the rate limit that is in effect for the job.
-func (w *Work) GroupRate() core.Rate {
+func (w *Waiting) GroupRate() core.Rate {
 	for i := range w.Group.Overrides {
 		if rate := w.Group.Overrides[i].Rate; !rate.IsZero() {
 			return rate
@@ -37,17 +37,19 @@ func (w *Work) GroupRate() core.Rate {
 	return w.Job.GroupRate
 }
 
-func (w *Work) groupIsFull() bool { return w.Job.Group != "" && len(w.Group.Places) >= w.GroupLimit() }
+func (w *Waiting) groupIsFull() bool {
+	return w.Job.Group != "" && len(w.Group.Places) >= w.GroupLimit()
+}
 
 // groupRateIsUsedUp reports whether the group's rate limit delays the work, and not its concurrency
 // limit. While runs wait, the count of starts can briefly be below the limit.
-func (w *Work) groupRateIsUsedUp() bool {
+func (w *Waiting) groupRateIsUsedUp() bool {
 	rate := w.GroupRate()
 	return !rate.IsZero() && (w.Group.Starts >= rate.Starts || w.Group.Waiting > 0 && !w.groupIsFull())
 }
 
 // backpressure is [explain.Backpressure] for this work, which waits for the run blocking unless that is nil.
-func (w *Work) backpressure(blocking *core.RunStatus) string {
+func (w *Waiting) backpressure(blocking *core.RunStatus) string {
 	if w.Run != nil && !explain.BlockedByDownstream(w.Job) && (blocking != nil || !explain.IsAssigned(w.Run)) {
 		return "" // a queued run already counts as live
 	}
