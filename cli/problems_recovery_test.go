@@ -200,6 +200,21 @@ func TestPodThatFailsAgainTheNextNightHasNotRecovered(t *testing.T) {
 	})
 }
 
+func TestClusterThatShrinksToOneVoterHasNotRecovered(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		startMonitor(x)
+		x.inject(siteFaults{findings: []core.Finding{{Topic: core.TopicMembers, Setting: "voters", Severe: true}}})
+		x.wait(settleTime)
+		x.inject(siteFaults{findings: []core.Finding{{Setting: "voters"}}}) // the URL does not list the members
+		x.wait(settleTime)
+		x.wantNotices("cluster (store-members) degraded")
+		x.repair()
+		x.wait(2 * time.Minute)
+		x.wantNotices("cluster (store-members) degraded", "cluster (store-members) recovered")
+	})
+}
+
 func TestRemovedPodTakesItsProblemAlong(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {

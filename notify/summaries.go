@@ -137,6 +137,8 @@ func (n *Notifier) mayContinue(ctx context.Context, name string, a *summaryAlert
 		return false
 	case slices.ContainsFunc(a.Kinds, func(kind string) bool { return x.freezes(kind, a.Queue) }):
 		return true
+	case a.Problem == health.StoreMembers:
+		return !a.Minor && x.Store.LacksVoters()
 	case a.Problem == health.JobRunFailed: // the job may be paused, or missing from the survey of a large store
 		j, err := n.s.Job(ctx, a.Example)
 		return !errors.Is(err, core.ErrNotFound) && (err != nil || j.IrregularFailure != nil && j.Labels[LabelNotify] != off)

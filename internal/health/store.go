@@ -101,6 +101,12 @@ func (r *StoreReport) BlocksPods() bool {
 
 func isEtcdAlarm(f core.Finding) bool { return f.Severe && f.Setting == "alarm" }
 
+// LacksVoters reports whether a Raft cluster has any finding about its number of voters. A cluster that
+// has removed a dead voter can be left with only such a notice.
+func (r *StoreReport) LacksVoters() bool {
+	return slices.ContainsFunc(r.Findings, func(f core.Finding) bool { return f.Setting == "voters" })
+}
+
 // blockers returns the problems behind [StoreReport.BlocksPods].
 func (r *StoreReport) blockers() []Problem {
 	blocking := StoreReport{Rollback: r.Rollback}
