@@ -130,13 +130,14 @@ func (c *Controller) PrefersOther(spec *jobdef.Spec, run *step.Run) bool {
 
 // passesGroupOn reports whether the pod owns a task whose group keeps failing here, and a healthy pod
 // could take it. That pod does not pass it on again, so a group that fails everywhere is not delayed.
+// The pod on which the run has last failed does not count, because each would wait for the other.
 func (c *Controller) passesGroupOn(a *Attempt, h *health) bool {
 	if h == nil || h.ejected() || a.Offered || !h.groups.isFailing(a.Spec.Group) || !a.Spec.WaitsInLane() {
 		return false
 	}
 	class := ClassOf(a.Spec)
 	for peer := range c.HealthyPeers(class) {
-		if !isStalled(peer, class.Queue) {
+		if !isStalled(peer, class.Queue) && !a.Run.FailedLastOn(peer.ID) {
 			return true
 		}
 	}
