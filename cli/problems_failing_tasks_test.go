@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +27,51 @@ func TestDeploymentDoesNotResolveFailingTasks(t *testing.T) {
 		x.wait(time.Minute)
 		x.wantNotices("work~* (queue q) failing", "work~* (queue q) recovered")
 	})
+}
+
+// startSlowGroup starts a group that makes one attempt per interval, of which the first ones fail.
+// The retries wait behind the group's other tasks.
+func startSlowGroup(x *site, interval time.Duration, failures int64) {
+	var attempts atomic.Int64
+	startNotifyingSite(x)
+	x.inject(siteFaults{work: func(ctx context.Context, run core.Run) error {
+		if attempts.Add(1) <= failures {
+			return failAlways(ctx, run)
+		}
+		return nil
+	}})
+	x.enqueue(10, core.Task{Group: "provider", GroupRate: core.Rate{Starts: 1, Per: interval}})
+}
+
+func TestFourFailuresInASlowGroupRaiseNoAlert(t *testing.T) {
+	t.Parallel()
+	withSite(t, func(x *site) {
+		startSlowGroup(x, time.Minute, 4)
+		x.watch(210*time.Second, 5*time.Second)
+		x.wantProblems("notice tasks-failing")
+		x.watch(15*time.Minute, 5*time.Second)
+		x.wantProblems()
+	})
+}
+
+func TestOutageInASlowGroupIsSevere(t *testing.T) {
+	t.Parallel()
+	cases := map[string]struct{ interval, severeAfter time.Duration }{
+		"after five attempts": {time.Minute, 4 * time.Minute},
+		"after 15 minutes":    {6 * time.Minute, 15 * time.Minute},
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withSite(t, func(x *site) {
+				startSlowGroup(x, c.interval, 100)
+				x.wait(c.severeAfter + 20*time.Second)
+				x.wantProblems("severe tasks-failing")
+				x.wait(2 * time.Minute)
+				x.wantNotices("work~* (queue q) failing")
+			})
+		})
+	}
 }
 
 func TestFailedTaskDoesNotHideAnOutage(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 const (
 	failingFor      = 30 * time.Second // shorter outages are left to the retries
 	failingAttempts = 3
+	severeAttempts  = 5                // fewer failures in a row happen by chance, and span minutes in a slow queue
 	failingTasks    = 3                // fewer tasks may just have bad payloads
 	longOutage      = 15 * time.Minute // after which it is enough that the tasks are several, or block an ordered group
 	failedLately    = 15 * time.Minute // how long a task without retries left remains evidence
@@ -44,6 +45,7 @@ func (c *Cluster) activityByClass() (classes [][]*core.Activity) {
 // An outage is a period in which every attempt of the tasks with one queue and handler has failed.
 type outage struct {
 	since    time.Time
+	attempts int
 	tasks    []core.FailingTask // starting with the latest failure
 	newTasks int                // those whose first failure came after the last success
 }
@@ -81,20 +83,20 @@ func (c *Cluster) outageOf(pods []*core.Activity) *outage {
 	lastSuccess := slices.MaxFunc(pods, func(a, b *core.Activity) int { return a.Succeeded.Compare(b.Succeeded) }).Succeeded
 	slices.SortStableFunc(pods, func(a, b *core.Activity) int { return b.Failed.Last.Compare(a.Failed.Last) })
 
-	o, attempts := &outage{}, 0
+	o := &outage{}
 	settled := false // the other pods have had time to publish their successes
 	for _, a := range pods {
 		if !a.Failed.Last.After(lastSuccess) {
 			break
 		}
-		attempts += a.Failed.Count
+		o.attempts += a.Failed.Count
 		settled = settled || c.Now.Sub(a.Failed.First) > Silence
 		o.since = earlier(o.since, explain.Later(a.Failed.First, lastSuccess))
 		for _, task := range a.Failed.Tasks {
 			o.add(task, lastSuccess)
 		}
 	}
-	if attempts < failingAttempts || !settled || pods[0].Failed.Last.Sub(o.since) < failingFor {
+	if o.attempts < failingAttempts || !settled || pods[0].Failed.Last.Sub(o.since) < failingFor {
 		return &outage{}
 	}
 	return o
@@ -118,8 +120,9 @@ func (c *Cluster) failingTasks() (found []Problem) {
 		}
 
 		task := c.tasks[examples[i]]
+		widespread := o.attempts >= severeAttempts && o.newTasks >= failingTasks
 		lasting := len(task.Pending) > 0 && c.Now.Sub(o.since) >= longOutage && (task.Ordered || len(o.tasks) >= failingTasks)
-		p := Problem{Kind: TasksFailing, Subject: TasksName(task), Since: o.since, Severity: severeIf(o.newTasks >= failingTasks || lasting)}
+		p := Problem{Kind: TasksFailing, Subject: TasksName(task), Since: o.since, Severity: severeIf(widespread || lasting)}
 		c.setFailingExample(&p, task)
 		found = append(found, p)
 	}
