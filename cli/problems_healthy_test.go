@@ -55,7 +55,7 @@ func (c *successCounts) work(ctx context.Context, run core.Run) error {
 	if err := take(duration)(ctx, run); err != nil {
 		return err
 	}
-	if run.Attempt == 1 && crc32.ChecksumIEEE([]byte(run.String()))%10 == 0 {
+	if run.Attempt == 1 && failsOnce(&run) {
 		return errors.New("connection reset")
 	}
 
@@ -66,6 +66,16 @@ func (c *successCounts) work(ctx context.Context, run core.Run) error {
 	}
 	c.byJob[run.Job]++
 	return nil
+}
+
+// failsOnce selects one run in ten. It selects the same tasks in every test run, because random failures
+// would sometimes form a streak that counts as an outage.
+func failsOnce(run *core.Run) bool {
+	key := run.String()
+	if strings.HasPrefix(run.Job, "work~") {
+		key = run.Job // a task's fire time depends on how long the deployments took
+	}
+	return crc32.ChecksumIEEE([]byte(key))%10 == 0
 }
 
 func (c *successCounts) want(t *testing.T, want map[string]int) {
@@ -111,27 +121,33 @@ const tasksPerDay = 600 + 300 + 30 + 20 + 12
 // busyHours runs a day's campaigns, deployment and maintenance.
 func (x *site) busyHours() {
 	const interval = 7 * time.Second
-	x.enqueue(600, core.Task{})
+	x.campaign("newsletter", 600, core.Task{})
 	x.watch(8*time.Minute, interval)
-	x.enqueue(300, core.Task{})
-	x.enqueue(30, core.Task{Group: "provider", GroupRate: core.Rate{Starts: 1, Per: time.Minute}})
+	x.campaign("reminder", 300, core.Task{})
+	x.campaign("sync", 30, core.Task{Group: "provider", GroupRate: core.Rate{Starts: 1, Per: time.Minute}})
 	x.watch(12*time.Minute, interval)
 	x.run("job run orders")
 	x.deploy()
 	x.watch(20*time.Minute, interval)
 
 	x.run("maintenance hold --queue q --reason upgrade --until +15m")
-	x.enqueue(20, core.Task{})
+	x.campaign("held", 20, core.Task{})
 	x.watch(14*time.Minute, interval)
 	if metrics := x.get("/metrics"); !strings.Contains(metrics, `belfry_queue_runnable_tasks{queue="q"} 0`) {
 		x.t.Error("the tasks of a held queue count as runnable")
 	}
 	x.watch(2*time.Minute, time.Second)
 
-	for i := range 12 {
-		x.enqueue(1, core.Task{ID: fmt.Sprint("export-", time.Now().Day(), "-", i)})
-	}
+	x.campaign("export", 12, core.Task{})
 	x.watch(25*time.Minute, interval)
+}
+
+// campaign enqueues n copies of a task, with IDs that depend only on the name and the day.
+func (x *site) campaign(name string, n int, task core.Task) {
+	for i := range n {
+		task.ID = fmt.Sprint(name, "-", time.Now().Day(), "-", i)
+		x.enqueue(1, task)
+	}
 }
 
 // watch lets d pass, and fails the test on any notice or severe problem.
