@@ -99,8 +99,8 @@ func TestQueuesAndDoctorAgreeDuringAHold(t *testing.T) {
 func TestDailyRateDoesNotHideAStall(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
+		x.run("queues set q --rate 8640/24h") // a running pod would need up to two seconds to obey
 		startNotifyingSite(x)
-		x.run("queues set q --rate 8640/24h")
 		x.enqueue(200, core.Task{})
 		x.wait(3 * time.Minute)
 		x.wantNotices()
@@ -115,9 +115,9 @@ func TestDailyRateDoesNotHideAStall(t *testing.T) {
 func TestSlowRateIsNoStallAfterARestart(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
+		x.run("queues set q --rate 12/1h")
 		startMonitor(x)
 		restartPod(x)
-		x.run("queues set q --rate 12/1h")
 		x.enqueue(20, core.Task{})
 		x.wait(11 * time.Minute)
 		x.pods["a"].stop()
