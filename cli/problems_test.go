@@ -68,14 +68,45 @@ func TestEveryProblem(t *testing.T) {
 	}
 }
 
-func (c *problemCase) run(x *site) {
+// TestRestartBeforeTheAlertDoesNotPreventIt covers the problems whose evidence is in the pods' memory.
+func TestRestartBeforeTheAlertDoesNotPreventIt(t *testing.T) {
+	t.Parallel()
+	for _, c := range slices.Concat(taskProblemCases(), podProblemCases()) {
+		if !c.notifies || slices.Contains(c.endedBy, workerRestart) {
+			continue
+		}
+		t.Run(string(c.kind), func(t *testing.T) {
+			t.Parallel()
+			withSite(t, func(x *site) {
+				c.begin(x)
+				for deadline := time.Now().Add(settleTime); !c.isAmong(x.doctorProblems()) && time.Now().Before(deadline); {
+					x.wait(5 * time.Second)
+				}
+				x.wait(20 * time.Second) // the notifier has seen the problem, and waits for its grace period
+				restartWorkers(x)
+				x.wait(settleTime)
+				c.expectOpen(x, workerRestart)
+			})
+		})
+	}
+}
+
+// begin starts the site's pods, and creates the problem.
+func (c *problemCase) begin(x *site) {
 	x.standby = c.kind == health.Migrating
 	x.start(core.Options{Name: "monitor", Queues: []string{core.DefaultQueue}})
 	x.start(core.Options{Name: "a"})
 	x.wait(2 * time.Second)
 	x.must(x.client.Put(x.t.Context(), notify.Job()))
-
 	c.create(x)
+}
+
+func (c *problemCase) isAmong(shown []shownProblem) bool {
+	return slices.ContainsFunc(shown, func(p shownProblem) bool { return p.Kind == c.kind && p.Severity == c.severity })
+}
+
+func (c *problemCase) run(x *site) {
+	c.begin(x)
 	x.wait(settleTime)
 	c.expect(x, c.severity)
 	c.outlastDisturbances(x)
@@ -122,8 +153,7 @@ func (c *problemCase) expectOpen(x *site, after string) {
 	x.t.Helper()
 	for _, output := range c.outputs(x) {
 		shown := output.read()
-		open := slices.ContainsFunc(shown, func(p shownProblem) bool { return p.Kind == c.kind && p.Severity == c.severity })
-		if !open && (c.notifies || output.name != "notices") {
+		if !c.isAmong(shown) && (c.notifies || output.name != "notices") {
 			x.t.Fatalf("after %s: %s shows only %+v; notices: %+v", after, output.name, shown, x.sent())
 		}
 	}

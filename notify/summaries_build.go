@@ -14,7 +14,7 @@ import (
 func (x *snapshot) taskSummaries() (found []summary) {
 	for i := range x.tasks {
 		p := &x.tasks[i]
-		if !isSelected(p) || p.Unconfirmed {
+		if !isSelected(p) {
 			continue
 		}
 		s := summary{Notice: noticeOfProblem(p), delay: delayOf(p)}
@@ -66,7 +66,7 @@ const maxCauses = 3
 // clusterSummaries returns the summaries about the pods and the store. They go to the receivers without
 // filters or, if there are none, to all.
 func (n *Notifier) clusterSummaries(x *snapshot) (found []summary) {
-	problems := slices.DeleteFunc(slices.Clone(x.cluster), func(p health.Problem) bool { return !isSelected(&p) || p.Unconfirmed })
+	problems := slices.DeleteFunc(slices.Clone(x.cluster), func(p health.Problem) bool { return !isSelected(&p) })
 	slices.SortStableFunc(problems, func(a, b health.Problem) int { return cmp.Compare(b.Severity, a.Severity) })
 	broadcast := !slices.ContainsFunc(n.config.Receivers, func(r Receiver) bool { return r.matches(subject{}, nil) })
 
