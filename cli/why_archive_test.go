@@ -17,9 +17,9 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-// runTwiceWithArchive runs the job "report" twice, so that only the archive in dir has the first run,
-// which it returns.
-func runTwiceWithArchive(t *testing.T, store core.Store, dir string) (s *core.Scheduler, first core.Trigger) {
+// runTwiceWithArchive executes the two runs of the job "report" that request creates, so that only the
+// archive in dir has the first.
+func runTwiceWithArchive(t *testing.T, store core.Store, dir string, schedule core.Schedule, request func(*core.Scheduler) error) *core.Scheduler {
 	t.Helper()
 	a, err := archive.Open(dir, nil)
 	if err != nil {
@@ -27,18 +27,16 @@ func runTwiceWithArchive(t *testing.T, store core.Store, dir string) (s *core.Sc
 	}
 	w, opts := archive.NewWriter(a, nil), core.Options{Name: "p", SessionTTL: waitfor.Limit, Logger: slog.New(slog.DiscardHandler)}
 	w.Attach(&opts)
-	if s, err = core.New(store, &opts); err != nil {
+	s, err := core.New(store, &opts)
+	if err != nil {
 		t.Fatal(err)
 	}
 	s.Handle("report", func(_ context.Context, run core.Run) error {
 		_, err := fmt.Fprint(run.Output(), "all copied")
 		return err
 	})
-	if err = s.Put(t.Context(), core.Job{ID: "report", Schedule: core.Manual(), Keep: 1}); err == nil {
-		first, err = s.RunNow(t.Context(), "report")
-	}
-	if err == nil {
-		_, err = s.RunNow(t.Context(), "report")
+	if err = s.Put(t.Context(), core.Job{ID: "report", Schedule: schedule, Keep: 1}); err == nil {
+		err = request(s)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -50,14 +48,14 @@ func runTwiceWithArchive(t *testing.T, store core.Store, dir string) (s *core.Sc
 	go func() { ended <- s.Run(ctx) }()
 	waitfor.Condition(t, "both runs have ended", func() bool {
 		job, err := s.Job(ctx, "report")
-		return err == nil && job.Counts.Succeeded == 2
+		return err == nil && job.Counts.Succeeded >= 2
 	})
 	stop()
 	if err := <-ended; err != nil {
 		t.Fatal(err)
 	}
 	w.Close(t.Context())
-	return s, first
+	return s
 }
 
 func TestWhyReadsTheArchive(t *testing.T) {
@@ -68,7 +66,13 @@ func TestWhyReadsTheArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	s, first := runTwiceWithArchive(t, store, dir)
+	var first core.Trigger
+	s := runTwiceWithArchive(t, store, dir, core.Manual(), func(s *core.Scheduler) (err error) {
+		if first, err = s.RunNow(t.Context(), "report"); err == nil {
+			_, err = s.RunNow(t.Context(), "report")
+		}
+		return err
+	})
 	with := httptest.NewServer(web.Handler(s, &web.Options{Archive: archive.NewFinder(store, nil)}))
 	defer with.Close()
 	without := httptest.NewServer(web.Handler(s, nil))
@@ -91,4 +95,23 @@ func TestWhyReadsTheArchive(t *testing.T) {
 	}
 	check(url, "start the pods with --archive")
 	check(url, "all copied", "--archive", dir)
+}
+
+func TestWhyFindsAnArchivedBackfillByItsOriginalTime(t *testing.T) {
+	t.Parallel()
+	url, dir := proctest.StartRedis(t).URL(""), t.TempDir()
+	store, err := redis.Open(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	night := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -5)
+	runTwiceWithArchive(t, store, dir, core.Cron("0 0 * * *", "UTC"), func(s *core.Scheduler) error {
+		_, err := s.Backfill(t.Context(), "report", night, night.AddDate(0, 0, 2))
+		return err
+	})
+	code, stdout, stderr := run(t, url, "why", "report", night.Format(time.RFC3339))
+	if code != ExitOK || !strings.Contains(stdout, "all copied") || !strings.Contains(stdout, "a backfill for "+night.Format(time.RFC3339)) {
+		t.Errorf("got the exit code %d and\n%s%s", code, stdout, stderr)
+	}
 }

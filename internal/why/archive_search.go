@@ -26,7 +26,8 @@ type archiveSearch struct {
 	trigger core.Trigger
 	job     *core.JobStatus // nil if the store's status of the job is not known
 
-	found *core.Outcome
+	found    *core.Outcome
+	backfill *core.Outcome // the latest backfill of the fire time; the search ends early if it sets found
 }
 
 // run sets s.found if the archive has the outcome. The archive is ordered by end time, newest first, and
@@ -76,6 +77,10 @@ func (s *archiveSearch) read(ctx context.Context, period archive.OutcomeQuery) e
 		count++
 		if err != nil || beforeFire && count > maxBeforeFire {
 			return err
+		}
+		backfills := explain.BackfilledTime(o.Cause, o.Nominal).Equal(s.trigger.Fire)
+		if backfills && (s.backfill == nil || o.Ended.After(s.backfill.Ended)) {
+			s.backfill = &o
 		}
 		if !covers(&o, s.trigger.Fire) || !s.stillApplies(&o) {
 			continue

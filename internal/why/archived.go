@@ -1,6 +1,7 @@
 package why
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -53,10 +54,11 @@ func (q *Query) ExplainArchived(ctx context.Context, now time.Time) (*Explanatio
 		return nil, nil //nolint:nilnil // no run has ended
 	}
 	search := &archiveSearch{reader: q.Archive, trigger: q.Trigger}
-	if err := search.run(ctx, now); search.found == nil {
+	err := search.run(ctx, now)
+	o := cmp.Or(search.found, search.backfill)
+	if o == nil {
 		return nil, err
 	}
-	o := search.found
 	e := &Explanation{Job: q.Trigger.Job, Fire: q.Trigger.Fire, Now: now, Verdict: o.Kind.String(), Outcome: o}
 	e.add("archive", "the store no longer has this run, so only its archived outcome is known")
 	e.params(o.Params)
@@ -84,11 +86,13 @@ func (f *Facts) findArchived(ctx context.Context, s Source) {
 	}
 	search := &archiveSearch{reader: source.archive, trigger: core.Trigger{Job: f.job.ID, Fire: f.fire}, job: &f.job}
 	err := search.run(ctx, f.now)
-	switch f.outcome = search.found; {
-	case f.outcome == nil:
+	switch {
+	case search.found != nil:
+		f.adopt(search.found)
+	case search.backfill != nil:
+		f.archivedBackfill = search.backfill
+	default:
 		f.archiveNotes = source.notesOnAbsence(ctx, search.trigger, err)
-	case f.outcome.Count <= 1:
-		f.fire = f.outcome.Fire
 	}
 }
 

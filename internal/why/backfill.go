@@ -45,7 +45,7 @@ func (f *Facts) backfillRun() (*core.RunStatus, *core.Outcome) {
 			return nil, o
 		}
 	}
-	return nil, nil
+	return nil, f.archivedBackfill
 }
 
 // origin describes what created a run that did not come from the job's schedule.

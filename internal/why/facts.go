@@ -16,7 +16,8 @@ import (
 type Facts struct {
 	Plain bool // omit session IDs and tokens from the text; the Explanation still has them as fields
 
-	archiveNotes []string // why the archive has not supplied the outcome, if it was searched
+	archiveNotes     []string      // why the archive has not supplied the outcome, if it was searched
+	archivedBackfill *core.Outcome // set if the archive has only a backfill of the fire time
 
 	now          time.Time
 	job          core.JobStatus
@@ -173,12 +174,17 @@ func (f *Facts) find() {
 	}
 	for i := range f.job.Recent {
 		if o := &f.job.Recent[i]; exact(*o) || covers(o, f.fire) && !slices.ContainsFunc(f.job.Recent, exact) {
-			f.outcome = o
-			if o.Count <= 1 {
-				f.fire = o.Fire
-			}
+			f.adopt(o)
 			return
 		}
+	}
+}
+
+// adopt makes o the outcome to explain. The user may have given its fire time with less precision.
+func (f *Facts) adopt(o *core.Outcome) {
+	f.outcome = o
+	if o.Count <= 1 {
+		f.fire = o.Fire
 	}
 }
 
@@ -190,7 +196,7 @@ func (f *Facts) findIncident(ctx context.Context, s Source) error {
 			return err
 		}
 		if o.Job == f.job.ID && explain.Reconcile(&f.job, &o) && covers(&o, f.fire) {
-			f.outcome = &o
+			f.adopt(&o)
 			return nil
 		}
 	}
