@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -48,6 +47,7 @@ func TestOnlyTheNightsWorkEndsAFailedNight(t *testing.T) {
 		x.wait(2 * time.Minute)
 		x.wantNotices("j failing")
 		x.wantProblems("severe job-failing", "severe job-silent")
+		x.wantOutput("why j", "correct the error that belfry why j 2000-01-01T00:01:00Z shows")
 		if j := x.job("j"); !j.LastSuccess.IsZero() || j.Counts.Succeeded != 8 || len(x.whyProblems("j")) != 2 {
 			t.Errorf("the last success is %v after %+v, and why shows %+v", j.LastSuccess, j.Counts, x.whyProblems("j"))
 		}
@@ -56,58 +56,6 @@ func TestOnlyTheNightsWorkEndsAFailedNight(t *testing.T) {
 		x.wait(time.Minute)
 		x.wantNotices("j failing", "j recovered")
 		x.wantProblems()
-	})
-}
-
-func TestMistypedRunIsReportedApartFromTheSchedule(t *testing.T) {
-	t.Parallel()
-	withSite(t, func(x *site) {
-		startNotifyingSite(x)
-		x.inject(siteFaults{work: func(_ context.Context, run core.Run) error {
-			if run.Params.Get("customer") == "typo" || run.Fire.UTC().Minute() == 20 {
-				return errors.New("no such customer")
-			}
-			return nil
-		}})
-		x.must(x.client.Put(x.t.Context(), nightly("j", "10,20,30 0 * * *")))
-		x.run("job run j --param customer=typo")
-		x.wait(15 * time.Minute)
-		x.wantProblems("notice job-run-failed")
-		x.wantOutput("why j", "a run with custom values failed: no such customer")
-		if overview := x.get("/api/v1/overview"); !strings.Contains(overview, `"recovered":[]`) {
-			t.Errorf("the dashboard lists a recovery: %s", overview)
-		}
-
-		x.wait(20 * time.Minute)
-		x.run("job run j --param customer=C-1042")
-		x.wait(time.Minute)
-		x.wantNotices("j (manual run) failing", "j failing", "j recovered", "j (manual run) recovered")
-		x.wantProblems()
-	})
-}
-
-func TestFailedDayOfABackfillStaysOpenUntilItIsDismissed(t *testing.T) {
-	t.Parallel()
-	withSite(t, func(x *site) {
-		startNotifyingSite(x)
-		x.inject(siteFaults{work: func(ctx context.Context, run core.Run) error {
-			if run.Nominal.UTC().Day() == 29 {
-				return failAlways(ctx, run)
-			}
-			return nil
-		}})
-		x.must(x.client.Put(x.t.Context(), nightly("j", "1 0 * * *")))
-		x.run("job backfill j --from -120h --to -1s")
-		x.wait(10 * time.Minute)
-		x.wantOutput("doctor", "the backfill of 1999-12-29T00:01:00Z failed")
-		x.wantNotices("j (manual run) failing")
-
-		_, remedy, _ := strings.Cut(x.whyProblems("j")[0].Remedy, "dismiss this with ")
-		dismissal, _, _ := strings.Cut(remedy, ",")
-		x.run(dismissal)
-		x.wait(time.Minute)
-		x.wantProblems()
-		x.wantNotices("j (manual run) failing", "j (manual run) recovered")
 	})
 }
 

@@ -317,8 +317,8 @@ func (s *Scheduler) EndBackfills(ctx context.Context, id string) ([]Fill, error)
 	return req.backfills, nil
 }
 
-// Cancel cancels the active run for trigger t. If t is the job's [JobStatus.IrregularFailure], Cancel
-// dismisses that failure instead. It returns [ErrNotFound] if t is neither.
+// Cancel cancels the active run for trigger t. If t is the first of [JobStatus.IrregularFailures], Cancel
+// dismisses all of them instead. It returns [ErrNotFound] if t is neither.
 //
 // A waiting run is cancelled immediately. If the run has started, the handler's context is
 // cancelled with the cause [ErrCancelled]. The run's outcome is [Cancelled], unless the handler

@@ -67,11 +67,12 @@ type JobStatus struct {
 	// A success for the same or a later time ends the streak. It is nil if there are no such failures.
 	FailureStreak *FailureStreak `json:"failure_streak,omitempty"`
 
-	// IrregularFailure is the latest failed backfill of a past time or else the latest failed run with
-	// custom parameter values, without its output. Its Nominal is a time whose backfill is still missing.
-	// The field is nil once the runs have been repeated successfully, a manual run with the default
-	// values has succeeded, or [Scheduler.Cancel] has dismissed the failure.
-	IrregularFailure *Outcome `json:"irregular_failure,omitempty"`
+	// IrregularFailures lists the failed backfills of past times and the failed runs with custom parameter
+	// values, newest first. An entry stays until a run for the same time or with the same values succeeds,
+	// or [Scheduler.Cancel] dismisses the list. Entries have no output, and only the job's latest such
+	// failure has its error. The list has at most 32 entries. If the Count of the last is above 1, it
+	// includes older failures, and only a dismissal removes it.
+	IrregularFailures []Outcome `json:"irregular_failures,omitempty"`
 
 	// LastSuccess is the time at which the job's [RegularWork] last succeeded, or zero if it never has.
 	// It is available even if that success is too old to appear in the Recent field. For a job with
@@ -140,7 +141,7 @@ type statusJSON struct {
 	Join            *JoinStatus    `json:"join,omitempty"`
 	Checkpoint      Payload        `json:"checkpoint,omitzero"`
 
-	IrregularFailure *Outcome `json:"irregular_failure,omitempty"`
+	IrregularFailures []Outcome `json:"irregular_failures,omitempty"`
 }
 
 // MarshalJSON encodes the job's fields and the status fields in a single JSON object.
@@ -151,7 +152,7 @@ func (s JobStatus) MarshalJSON() ([]byte, error) {
 	}{s.internal().ToJSON(), statusJSON{
 		s.Problem, s.Version, s.Next, s.Paused, s.Finished, s.Pending, s.Fills, s.Recent, s.Counts, s.Behind, s.Source, s.Acts,
 		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration, s.FailureStreak, s.Join, s.Checkpoint,
-		s.IrregularFailure,
+		s.IrregularFailures,
 	}})
 }
 
@@ -184,7 +185,7 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 		Join:            v.Join,
 		Checkpoint:      v.Checkpoint,
 
-		IrregularFailure: v.IrregularFailure,
+		IrregularFailures: v.IrregularFailures,
 	}
 	return s.Job.UnmarshalJSON(b)
 }

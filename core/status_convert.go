@@ -65,7 +65,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	}
 	status.FailureStreak = failureStreakOf(spec, state)
 	status.PodFailure = podFailureOf(spec, state, status.FailureStreak)
-	status.IrregularFailure = irregularFailureOf(spec, state)
+	status.IrregularFailures = irregularFailuresOf(spec, state)
 	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
 	status.LastSuccess = state.LastSuccess().Time()
 	status.SuccessTimer = state.SuccessTimer(spec).Time()
@@ -174,17 +174,24 @@ func podFailureOf(spec *jobdef.Spec, state *step.State, streak *FailureStreak) *
 	return failure
 }
 
-func irregularFailureOf(spec *jobdef.Spec, state *step.State) *Outcome {
+func irregularFailuresOf(spec *jobdef.Spec, state *step.State) (failures []Outcome) {
 	f := state.CurrentIrregularFailure()
 	if f == nil {
 		return nil
 	}
-	o := latestRunOf(spec, &f.PodFailure)
-	o.Work, o.Cause = Work(f.Work()), CauseManual
-	if o.Work == PastWork {
-		o.Cause, o.Nominal = CauseBackfill, f.Times[len(f.Times)-1].Time()
+	for _, request := range slices.Backward(f.Requests) {
+		details := &step.PodFailure{Fire: request.Fire, Kind: request.Kind, End: request.End}
+		if request.Fire == f.Fire {
+			details = &f.PodFailure
+		}
+		o := latestRunOf(spec, details)
+		o.Work, o.Cause, o.Count = Work(request.Work()), CauseManual, request.Merged+1
+		if o.Work == PastWork {
+			o.Cause, o.Nominal = CauseBackfill, request.For.Time()
+		}
+		failures = append(failures, o)
 	}
-	return &o
+	return failures
 }
 
 func latestRunOf(spec *jobdef.Spec, f *step.PodFailure) Outcome {

@@ -69,8 +69,8 @@ func (s *JobStatus) setPodNames(names map[string]string) {
 	if s.PodFailure != nil {
 		s.PodFailure.Latest.setPodNames(names)
 	}
-	if s.IrregularFailure != nil {
-		s.IrregularFailure.setPodNames(names)
+	for i := range s.IrregularFailures {
+		s.IrregularFailures[i].setPodNames(names)
 	}
 	for i := range s.Recent {
 		s.Recent[i].setPodNames(names)

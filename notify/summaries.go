@@ -19,6 +19,8 @@ type summary struct {
 
 	delay   time.Duration   // how long the problem must last before it is reported
 	backlog *health.Problem // set if the summary is about tasks that wait for a pod or are being retried
+
+	lastFailure time.Time // set if further failures cause reminders
 }
 
 // A summaryAlert tracks a summary.
@@ -36,6 +38,8 @@ type summaryAlert struct {
 	Minor   bool        `json:"minor,omitempty"` // no reported notice was severe
 	Tasks   int         `json:"n,omitempty"`     // as reported
 	Scan    backlogScan `json:"scan,omitzero"`
+
+	Reported time.Time `json:"at,omitzero"` // when the latest notice was created; version 0.5.0 drops it
 }
 
 // reportSummaries queues a notice for each summary that is new, has become severe or has ended.
@@ -95,7 +99,7 @@ func howItEnded(kind health.Kind) string {
 	case health.PodFailing:
 		return "the pod works again, or was cordoned or removed"
 	case health.JobRunFailed:
-		return "a later manual run has succeeded, or the failure was dismissed"
+		return "the failed runs were repeated successfully, or dismissed"
 	}
 	return ""
 }
@@ -107,13 +111,15 @@ func (a *summaryAlert) update(s *summary, now time.Time) bool {
 	a.Queue = s.about.queue
 	known, minor := slices.Contains(a.Kinds, s.Kind), s.Severity == string(health.Notice)
 	early := now.Sub(a.Seen) < s.delay-time.Second // jitter must not make the notice wait for another reading
-	if known && (minor || !a.Minor) || early {
+	reminds := s.lastFailure.After(a.Reported) && now.Sub(a.Reported) >= reminderInterval
+	if known && (minor || !a.Minor) && !reminds || early {
 		return false
 	}
 	if !known {
 		a.Kinds = append(a.Kinds, s.Kind)
 	}
 	a.Scan.restart(a.Receivers)
+	a.Reported = now
 	a.Minor = minor
 	a.Tasks = s.Tasks
 	a.Labels = s.Labels
@@ -141,7 +147,7 @@ func (n *Notifier) mayContinue(ctx context.Context, name string, a *summaryAlert
 		return !a.Minor && x.Store.LacksVoters()
 	case a.Problem == health.JobRunFailed: // the job may be paused, or missing from the survey of a large store
 		j, err := n.s.Job(ctx, a.Example)
-		return !errors.Is(err, core.ErrNotFound) && (err != nil || j.IrregularFailure != nil && j.Labels[LabelNotify] != off)
+		return !errors.Is(err, core.ErrNotFound) && (err != nil || len(j.IrregularFailures) > 0 && j.Labels[LabelNotify] != off)
 	}
 	return slices.ContainsFunc(x.tasks, func(p health.Problem) bool { return p.Subject == name }) // it has turned into a notice
 }

@@ -50,6 +50,7 @@ func (x *snapshot) runSummaries() (found []summary) {
 		}
 		s := summary{Notice: noticeOf(j, &condition{Problem: *p, kind: Failing}, x.Now)}
 		s.Job, s.Link = j.ID+" (manual run)", "jobs/"+explain.PathSegment(j.ID)
+		s.lastFailure = p.Since
 		found = append(found, s)
 	}
 	return found

@@ -42,6 +42,8 @@ type jobResponse struct {
 	Upstream   []upstreamJob           `json:"upstream,omitempty"`
 	Group      *core.GroupStatus       `json:"group_status,omitempty"`
 
+	IrregularFailures []core.Outcome `json:"irregular_failures,omitempty"`
+
 	Join             *core.JoinStatus `json:"join,omitempty"`
 	Unlinked         []string         `json:"unlinked,omitempty"`          // required jobs that do not exist or do not name this job
 	Absent           []string         `json:"absent,omitempty"`            // the jobs in Unlinked that do not exist
@@ -95,7 +97,7 @@ func (q *request) job() (any, error) {
 		Ahead: aheadOf(&j, x.Now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
 		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: explain.AwaitsCompletion(&j), Checkpoint: j.Checkpoint,
-		TaskState: j.TaskState(x.Now), Streak: j.FailureStreak,
+		TaskState: j.TaskState(x.Now), Streak: j.FailureStreak, IrregularFailures: j.IrregularFailures,
 	}
 	if j.Problem != "" {
 		a.ETag = fmt.Sprintf(`"v%d"`, j.Version)

@@ -169,7 +169,7 @@ func (x *snapshot) recovered() []recovered {
 	list := []recovered{}
 	for id, all := range x.byJob {
 		i, ok := x.find(id)
-		if !ok || x.health[i].State == health.StateFailing || x.Jobs[i].IrregularFailure != nil {
+		if !ok || x.health[i].State == health.StateFailing || len(x.Jobs[i].IrregularFailures) > 0 {
 			continue
 		}
 		if last := explain.LastFailure(&x.Jobs[i]); last != nil && x.Jobs[i].LastSuccess.Before(last.Ended) && !explain.LastSuccess(&x.Jobs[i]).After(last.Fire) {

@@ -149,9 +149,9 @@ func (c *Cluster) setFailingExample(p *Problem, task *core.JobStatus) {
 
 func (c *Cluster) failingTaskRemedy(task *core.JobStatus) Remedy {
 	if explain.TaskExpired(task, c.Now) {
-		return fixError(task.ID, Advise("enqueue a new task, because that one has expired"))
+		return fixError(errorOf(task.ID), Advise("enqueue a new task, because that one has expired"))
 	}
-	return fixError(task.ID, retryTask(task.ID))
+	return fixError(errorOf(task.ID), retryTask(task.ID))
 }
 
 // latestFailure returns the latest attempt of a task that is being retried or has just failed for good.

@@ -41,7 +41,7 @@ func (x *Judge) ratedFailure(j *core.JobStatus) *Problem {
 	last := explain.LastFailure(j)
 	recent := last == nil || x.Now.Sub(last.Ended) < recentFailure
 	p.Severity = severeIf(recent && (p.Times >= severeStreak || !x.canWait(j)))
-	p.Remedy = fixError(j.ID, rerunAdvice(x.withDetails(j)))
+	p.Remedy = fixError(errorOfRegularWork(j), rerunAdvice(x.withDetails(j)))
 	return p
 }
 
@@ -64,7 +64,7 @@ func (x *Judge) lastingRetries(j *core.JobStatus) *Problem {
 		return &Problem{
 			Kind: JobFailing, Severity: Severe, Since: since, Times: count, AtLeast: since.Equal(r.Fire), Attempt: last,
 			Cause:  "a run is still being retried: " + explain.CauseOf(last),
-			Remedy: fixError(j.ID, Advise("wait for the next attempt, or give up the run ", withCancelRun(j.ID, r.Fire))),
+			Remedy: fixError(errorOf(j.ID), Advise("wait for the next attempt, or give up the run ", withCancelRun(j.ID, r.Fire))),
 		}
 	}
 	return nil

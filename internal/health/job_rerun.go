@@ -10,8 +10,17 @@ import (
 )
 
 // fixError returns the remedy for a failed job or task. The argument then must begin with a verb.
-func fixError(id string, then Remedy) Remedy {
-	return Advise("correct ", errorOf(id), ", and then ", then)
+func fixError(theError, then Remedy) Remedy {
+	return Advise("correct ", theError, ", and then ", then)
+}
+
+// errorOfRegularWork names the failed run's time if other work has run since, which "belfry why" would
+// explain instead.
+func errorOfRegularWork(j *core.JobStatus) Remedy {
+	if last := explain.LastFailure(j); last != nil && len(j.Recent) > 0 && j.Recent[0].Work != core.RegularWork {
+		return errorOfRun(j.ID, last.Fire)
+	}
+	return errorOf(j.ID)
 }
 
 // rerunAdvice says how to make up for the failures of a job. A manual run counts for the present, so

@@ -60,7 +60,7 @@ func (x *Judge) missingJob(join *core.JobStatus, id string) MissingJob {
 	case failing:
 		m.State = "failing, " + x.nextChance(upstream)
 		if len(join.Join.Succeeded) > 0 {
-			m.remedy = fixError(id, rerunAdvice(upstream))
+			m.remedy = fixError(errorOfRegularWork(upstream), rerunAdvice(upstream))
 			m.failing = true
 		}
 	case m.active:

@@ -116,7 +116,7 @@ func TestActions(t *testing.T) {
 }
 
 func TestAdviseJoinsWordsAndActions(t *testing.T) {
-	r := fixError("a b", Advise("wait ", 5, " minutes, or ", runJob("a b")))
+	r := fixError(errorOf("a b"), Advise("wait ", 5, " minutes, or ", runJob("a b")))
 	if want := "correct the error that belfry why 'a b' shows, and then wait 5 minutes, or run belfry job run 'a b'"; r.String() != want {
 		t.Errorf("the terminal shows %q, want %q", r, want)
 	}

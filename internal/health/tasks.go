@@ -121,7 +121,7 @@ const FailedTasksSeverity = Notice
 // all failed tasks if the ID is empty.
 func FailedTasksRemedy(example string) Remedy {
 	if strings.Contains(example, RunOfInfix) {
-		return fixError(example, retryTask(example))
+		return fixError(errorOf(example), retryTask(example))
 	}
 	handler := HandlerOfTask(example)
 	return Advise("correct the errors that ", taskList("failed", handler),

@@ -51,6 +51,7 @@ const operations = {
 	skip: 'skip_fire_times',
 	unskip: 'skip_fire_times',
 	cancel: 'cancel_run',
+	dismiss: 'cancel_run',
 	again: 'backfill',
 	backfill: 'backfill',
 	endBackfills: 'backfill',

@@ -213,6 +213,12 @@ const actions = {
 			toast('Cancellation requested');
 		}, null, 'Keep running');
 	},
+	dismiss(d) {
+		ask(`Dismiss the failed manual runs of ${d.id}?`, [h('p', 'Their alert ends, and they are not repeated.')], 'Dismiss', async () => {
+			await api('POST', `runs/${path(d.id)}@${d.fire}/cancel`, {});
+			toast('Failures dismissed');
+		});
+	},
 	async retry(d) {
 		await api('POST', `tasks/${path(d.id)}/retry`);
 		toast(`${d.id} will run again`);

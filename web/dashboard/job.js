@@ -68,7 +68,7 @@ function render(d, id, query, again) {
 		h('div.head', h('div', h('h1', id), h('p.lead', times(cap(d.words), !!d.join), d.caution && h('span.late', ` Warning: ${d.caution}.`))),
 			h('p.acts', start(d), d.paused ? button('Resume', 'resume', { 'data-id': id }, 'p') : button('Pause', 'pause', { 'data-id': id }, 'p'),
 				!d.task_state && !d.after_completion && d.definition?.schedule !== 'manual' && button('Backfill', 'backfill', { 'data-id': id }), h('a.button', { href: '#/history/' + path(id) }, 'Run history'), h('a.button', { href: '#/edit/' + path(id) }, 'Edit'))),
-		about(d.definition), state(d), required(d, again),
+		about(d.definition), state(d), irregularFailures(d), required(d, again),
 		all.length > 0 && h('ol.axis' + (all.length > (gap > 8e7 ? 24 : 18) ? '.dense' : '') + (first ? '' : '.fresh'), { id: 'axis', 'aria-label': 'Fire times' }, all.map((o, i) => {
 			const p = parts(o.fire), late = tone(o.kind) === 'ok' && isLate(o), say = `${at(o.fire)}, ${word(o.kind)}${late ? ', started late' : ''}${o.ms ? `, took ${span(o.ms)}` : ''}${o.runs ? `, the worst of ${plural(o.runs.length, 'pod')}` : o.count > 1 ? `, ${o.count} times` : ''}`;
 			return h('li.' + (late ? 'late' : tone(o.kind)) + (i >= first ? '.ahead' : '') + (i === first ? '.first' : '') + ((i - current) % 2 ? '.odd' : ''), { 'data-k': o.fire },
@@ -119,6 +119,15 @@ const since = l => l.since ? `, since ${at(l.since)}${l.at_least ? ' or earlier'
 function streak(l) {
 	if (l.times < 2 && !l.at_least) return '';
 	return [mark('failing', true), h('b', `Failed ${l.at_least ? 'at least ' : ''}${plural(l.times, 'time')} in a row`), since(l)];
+}
+
+// irregularFailures links to the latest failed run with custom values or for a past time.
+function irregularFailures(d) {
+	if (!d.irregular_failures) return '';
+	const [latest] = d.irregular_failures;
+	const count = d.irregular_failures.reduce((sum, o) => sum + (o.count || 1), 0);
+	return h('p.state', mark('run-failed', true), h('a', { href: link(d.id, latest.fire) }, `${plural(count, 'manual run')} failed`), '. ',
+		button('Dismiss', 'dismiss', { 'data-id': d.id, 'data-fire': latest.fire }));
 }
 
 function state(d) {
@@ -204,7 +213,7 @@ function explain(d, fire, runs) {
 // repeat returns the button that repeats an outcome, with its fire time or its parameter values.
 function repeat(d, o, runs) {
 	if (o.job !== d.id || d.task_state || o.kind === 'succeeded' && !o.params) return '';
-	const action = scheduled(o) && !d.after_completion && !d.join ? 'again' : 'run';
+	const action = (scheduled(o) || o.cause === 'backfill') && !d.after_completion && !d.join ? 'again' : 'run';
 	return h('p.redo', button(runs?.length > 1 ? 'Run this again on every pod' : 'Run this again', action,
 		{ 'data-id': d.id, 'data-fire': o.nominal || o.fire, 'data-params': JSON.stringify(o.params) }));
 }

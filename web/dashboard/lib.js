@@ -240,6 +240,7 @@ const states = {
 	started: ['run', play, 'running'], claimed: ['run', play, 'starting'], queued: ['ok', clockFace, 'queued'],
 	ahead: ['ok', ring, 'upcoming'], off: ['ok', 'M4 8h8', 'excluded date'], waiting: ['ok', 'M8 8v.1', 'waiting'], paused: ['ok', 'M5.5 3v10M10.5 3v10', 'paused'], finished: ['ok', tick, 'finished'],
 	retrying: ['late', again, 'retrying'], late: ['late', clockFace, 'late'], skipping: ['late', skip, 'cannot keep up'], stuck: ['bad', clockFace, 'stuck'], overdue: ['bad', clockFace, 'overdue'], unserved: ['bad', warn, 'no pod can run it'],
+	'run-failed': ['late', cross, 'manual run failed'],
 };
 Object.assign(states, { running: states.started, held: ['late', states.paused[1], 'on hold'], snoozed: ['ok', clockFace, 'snoozed'], tasks: states.failed, failing: ['bad', cross, 'failing'], unreadable: ['bad', warn, 'unreadable'], blocked: ['bad', warn, 'blocked'], pod: states.unserved, store: states.unserved, silent: states.overdue, miscounted: states.unserved });
 const state = kind => states[kind] || states.waiting;

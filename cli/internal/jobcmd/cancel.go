@@ -27,8 +27,8 @@ runs by fire time, as shown by belfry job get. --backfills stops backfills in pr
 more triggers. --all cancels all runs and also stops backfills.
 
 A waiting run is cancelled immediately. For a running handler, the pod cancels the handler's
-context. If the handler still succeeds, the run counts as succeeded. --run also dismisses the failed
-run that a job-run-failed problem names.
+context. If the handler still succeeds, the run counts as succeeded. --run also dismisses a
+job-run-failed problem, with all of its failures, if it names the latest one.
 
   belfry job cancel backup
   belfry job cancel backup --run 2026-01-02T03:00:00Z --reason "wrong database"
@@ -175,11 +175,11 @@ func (x *canceller) only(ctx context.Context, status *core.JobStatus) error {
 func (x *canceller) named(ctx context.Context, status *core.JobStatus, times []time.Time) error {
 	var errs []error
 	for _, t := range times {
-		switch r, failure := findRun(status.Pending, t), status.IrregularFailure; {
+		switch r, failures := findRun(status.Pending, t), status.IrregularFailures; {
 		case r != nil:
 			errs = append(errs, x.run(ctx, r))
-		case failure != nil && hasFireTime(failure, t):
-			errs = append(errs, x.dismiss(ctx, failure))
+		case len(failures) > 0 && hasFireTime(&failures[0], t):
+			errs = append(errs, x.dismiss(ctx, &failures[0]))
 		default:
 			errs = append(errs, x.notLive(status, t))
 		}
@@ -206,12 +206,12 @@ func hasFireTime(o *core.Outcome, t time.Time) bool {
 	return o.Fire.Equal(t) || o.Fire.Truncate(time.Millisecond).Equal(t)
 }
 
-// dismiss ends the problem of a failed run that was not the job's regular work.
+// dismiss ends the problem of the failed runs that were not the job's regular work.
 func (x *canceller) dismiss(ctx context.Context, failure *core.Outcome) error {
 	if err := x.s.Cancel(ctx, failure.Trigger, x.reason); err != nil {
 		return err
 	}
-	x.add("dismissed", failure.Fire, "its failure is no longer reported")
+	x.add("dismissed", failure.Fire, "its failure, and those of earlier custom runs and backfills, are no longer reported")
 	return nil
 }
 

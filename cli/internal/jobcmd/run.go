@@ -31,8 +31,8 @@ cancel the run.
 --payload runs the job with a different payload. That run is stored as a task, so it does not
 wait for the job's other runs.
 
-Every manual run starts the job's downstream jobs, which get their default values. A note on standard
-error names them.
+Every manual run starts the job's downstream jobs, which get their default values. Unless the output
+is JSON, a note on standard error names them.
 
 With --follow, the exit code is 0 if the run succeeded, 4 if it failed, timed out, was cancelled or
 was lost, and 5 if it had not ended when --for elapsed. Exit codes 1, 2 and 3 have their usual

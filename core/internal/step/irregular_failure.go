@@ -1,38 +1,73 @@
 package step
 
 import (
+	"hash/fnv"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
-// maxFailedTimes limits IrregularFailure.Times, which keeps the latest failures.
-const maxFailedTimes = 32
+// maxFailedRequests limits IrregularFailure.Requests.
+const maxFailedRequests = 32
 
 // An IrregularFailure describes the failed runs that did not do the job's regular work (R60). It is
-// immutable, and its PodFailure has the details of the latest one.
+// immutable, and its PodFailure has the details of the latest one, which may have been repeated since.
 type IrregularFailure struct {
 	PodFailure
 
-	// Times holds the times whose backfill has failed. It is empty if only runs with custom values have.
-	Times []clock.Micros `json:"for,omitempty"`
+	Requests []FailedRequest `json:"q"` // oldest first
+}
+
+// A FailedRequest is the latest failure of a backfilled time, or of a set of custom values. Only a success
+// for the same time or with the same values removes it.
+type FailedRequest struct {
+	Fire clock.Micros `json:"f"`
+	Kind OutcomeKind  `json:"k"`
+	End  clock.Micros `json:"e"`
+
+	For    clock.Micros `json:"for,omitempty"` // the backfilled time
+	Values uint64       `json:"v,omitempty"`   // a hash, because the state has no room for the values
+
+	OtherPods int `json:"p,omitempty"` // other failed runs of the same every_pod trigger
+
+	// Merged counts the older requests for which the list had no room. They are no longer known, so only
+	// a dismissal removes this entry.
+	Merged int `json:"n,omitempty"`
 }
 
 // Work returns the kind of work that has failed.
-func (f *IrregularFailure) Work() Work {
-	if len(f.Times) > 0 {
+func (r *FailedRequest) Work() Work {
+	if r.For != 0 {
 		return PastWork
 	}
 	return CustomWork
 }
 
+// isRepeatedBy reports whether run does the same work as the request.
+func (r *FailedRequest) isRepeatedBy(run *Run) bool {
+	switch {
+	case r.Merged > 0:
+		return false
+	case r.Work() == PastWork:
+		return r.For == run.workTime()
+	}
+	return r.Values == run.hashOfValues()
+}
+
+func (r *Run) hashOfValues() uint64 {
+	hash := fnv.New64a()
+	_, _ = hash.Write([]byte(r.Params)) // a hash never fails
+	return hash.Sum64()
+}
+
 // CurrentIrregularFailure returns the failure that has been neither repaired nor dismissed, or nil.
 func (state *State) CurrentIrregularFailure() *IrregularFailure {
 	recreated := state.Counts.failures() == 0 // by an older pod, which keeps the field
-	if recreated || state.Mode == ModeDeleted {
+	failure := state.IrregularFailure
+	if recreated || state.Mode == ModeDeleted || failure == nil || len(failure.Requests) == 0 {
 		return nil
 	}
-	return state.IrregularFailure
+	return failure
 }
 
 // trackIrregularFailure updates state.IrregularFailure for a run that has ended.
@@ -44,53 +79,53 @@ func (s *stepper) trackIrregularFailure(ended *EndedRun) {
 		failure = s.withIrregularFailure(failure, ended)
 	case ended.Kind != Succeeded, failure == nil:
 	case s.spec.EveryPod == "" || s.clearsFailure(&ended.Run, &failure.PodFailure):
-		failure = failure.after(ended)
+		failure = failure.withRequests(withoutRepeated(failure.Requests, &ended.Run))
 	}
 	s.state.IrregularFailure = failure
 }
 
 // withIrregularFailure returns old with one more failed run. old may be nil.
 func (s *stepper) withIrregularFailure(old *IrregularFailure, ended *EndedRun) *IrregularFailure {
+	run := &ended.Run
+	request := FailedRequest{Fire: run.Fire, Kind: ended.Kind, End: ended.End}
+	if ended.Work == PastWork {
+		request.For = run.workTime()
+	} else {
+		request.Values = run.hashOfValues()
+	}
 	if old == nil {
-		old = &IrregularFailure{PodFailure: *s.failureAfter(nil, ended)}
-		return old.withTime(ended)
+		return &IrregularFailure{PodFailure: *s.failureAfter(nil, ended), Requests: []FailedRequest{request}}
 	}
-	next := &IrregularFailure{PodFailure: *s.failureAfter(&old.PodFailure, ended), Times: old.Times}
-	if ended.Work == CustomWork && old.Work() == PastWork { // the details must describe a backfill
-		failedTriggers := next.FailedTriggers
-		next.PodFailure = old.PodFailure
-		next.FailedTriggers = failedTriggers
+
+	if i := s.requestOf(old, run); i >= 0 {
+		request.OtherPods = old.Requests[i].OtherPods + 1
 	}
-	return next.withTime(ended)
+	requests := append(withoutRepeated(old.Requests, run), request)
+	if len(requests) > maxFailedRequests {
+		requests[1].Merged = requests[0].Merged + 1
+		requests = requests[1:]
+	}
+	return &IrregularFailure{PodFailure: *s.failureAfter(&old.PodFailure, ended), Requests: requests}
 }
 
-// withTime returns f with the time of a failed run, if that run was backfilled.
-func (f *IrregularFailure) withTime(ended *EndedRun) *IrregularFailure {
-	if ended.Work != PastWork {
-		return f
-	}
-	times := append(f.timesExcept(ended), ended.Run.workTime())
-	return &IrregularFailure{PodFailure: f.PodFailure, Times: times[max(0, len(times)-maxFailedTimes):]}
+// requestOf returns the index of the request that has failed in the same trigger as run, or -1.
+func (s *stepper) requestOf(f *IrregularFailure, run *Run) int {
+	return slices.IndexFunc(f.Requests, func(r FailedRequest) bool {
+		sameTrigger := r.Fire == run.Fire || s.spec.EveryPod != "" && triggerOf(r.Fire) == triggerOf(run.Fire)
+		return sameTrigger && r.Merged == 0
+	})
 }
 
-func (f *IrregularFailure) timesExcept(ended *EndedRun) []clock.Micros {
-	return slices.DeleteFunc(slices.Clone(f.Times), func(t clock.Micros) bool { return t == ended.Run.workTime() })
+func withoutRepeated(requests []FailedRequest, run *Run) []FailedRequest {
+	return slices.DeleteFunc(slices.Clone(requests), func(r FailedRequest) bool { return r.isRepeatedBy(run) })
 }
 
-// after returns what a success leaves of f. A backfill repairs only its own time, and a run with custom
-// values repairs no backfill. Scheduled runs repair nothing, because they did not repeat the request.
-func (f *IrregularFailure) after(success *EndedRun) *IrregularFailure {
-	run := &success.Run
-	switch {
-	case run.FromBackfill() && f.Work() == PastWork:
-		if rest := f.timesExcept(success); len(rest) > 0 {
-			return &IrregularFailure{PodFailure: f.PodFailure, Times: rest}
-		}
-		return nil
-	case run.requested() && run.Fire > f.Fire && (success.Work == RegularWork || f.Work() == CustomWork):
+// withRequests returns a copy of f with other requests, or nil if there are none.
+func (f *IrregularFailure) withRequests(requests []FailedRequest) *IrregularFailure {
+	if len(requests) == 0 {
 		return nil
 	}
-	return f
+	return &IrregularFailure{PodFailure: f.PodFailure, Requests: requests}
 }
 
 // withdrawIrregularFailure updates state.IrregularFailure for a run that was recorded as lost.
@@ -99,17 +134,22 @@ func (s *stepper) withdrawIrregularFailure(ended *EndedRun) {
 	if old == nil || ended.Kind != Succeeded {
 		return
 	}
-	s.state.IrregularFailure = nil
-	if rest := old.without(ended); rest != nil {
-		s.state.IrregularFailure = &IrregularFailure{PodFailure: *rest, Times: old.Times}
+	requests := slices.Clone(old.Requests)
+	switch i := s.requestOf(old, &ended.Run); {
+	case i < 0:
+	case requests[i].OtherPods > 0:
+		requests[i].OtherPods--
+	default:
+		requests = slices.Delete(requests, i, i+1)
 	}
+	s.state.IrregularFailure = old.withRequests(requests)
 }
 
-// dismissIrregularFailure forgets the failure if its latest run has the given fire time, and reports
-// whether it did.
+// dismissIrregularFailure forgets all failed requests if the latest has the given fire time, and reports
+// whether it did. The condition keeps a user from dismissing a failure that they have not seen.
 func (s *stepper) dismissIrregularFailure(fire clock.Micros) bool {
 	failure := s.state.CurrentIrregularFailure()
-	if failure == nil || failure.Fire != fire {
+	if failure == nil || failure.Requests[len(failure.Requests)-1].Fire != fire {
 		return false
 	}
 	if slices.ContainsFunc(failure.FailedTriggers, s.state.triggerIsLive) { // a join must still learn that the trigger has failed

@@ -2,6 +2,7 @@ package step
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -79,6 +80,7 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 		done.Accepted[name(i)], done.Accepted[name(100+i)] = clock.MaxInstant, clock.MaxInstant
 	}
 	f := newFleetRecord(t, job, maxPods)
+	largestRequest := FailedRequest{Fire: f.env.Now, Kind: TimedOut, End: f.env.Now, Values: math.MaxUint64, OtherPods: maxPods}
 	for round := 0; f.st.Counts.Succeeded < 3*maxPods; round++ {
 		if round == 500 {
 			t.Fatalf("the job is stuck: %+v", f.st.Counts)
@@ -94,7 +96,7 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 			f.st.Counts.Failed++
 			f.st.IrregularFailure = &IrregularFailure{
 				PodFailure: PodFailure{Fire: clock.MaxInstant, Kind: Failed, Error: strings.Repeat("\x00", maxBriefText)},
-				Times:      slices.Repeat([]clock.Micros{f.env.Now}, maxFailedTimes),
+				Requests:   slices.Repeat([]FailedRequest{largestRequest}, maxFailedRequests),
 			}
 		}
 		f.finishAll(func(r *Run) OutcomeKind { return []OutcomeKind{Failed, Succeeded}[r.Attempt-1] })

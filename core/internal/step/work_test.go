@@ -3,6 +3,7 @@ package step
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -18,8 +19,10 @@ func invoicesJob(s schedule.Schedule) jobdef.Job {
 	}
 }
 
-func oneCustomer() Event {
-	return Event{Type: EventRunNow, Params: jobdef.ValuesOf(map[string]string{"customer": "C-7"})}
+func oneCustomer() Event { return runFor("C-7") }
+
+func runFor(customer string) Event {
+	return Event{Type: EventRunNow, Params: jobdef.ValuesOf(map[string]string{"customer": customer})}
 }
 
 func backfillOf(night clock.Micros) Event {
@@ -55,8 +58,13 @@ type workModel struct {
 	latest      clock.Micros // the latest time for which the regular work was due or done
 	lastSuccess clock.Micros
 
-	failedCustom bool
-	failedNights map[clock.Micros]bool // of past backfills
+	failedRequests []modelRequest // oldest first
+}
+
+// A modelRequest is a run for one customer, or a backfill of a past night.
+type modelRequest struct {
+	customer string
+	night    clock.Micros
 }
 
 func (m *workModel) regular(kind OutcomeKind, due, end clock.Micros) {
@@ -69,15 +77,11 @@ func (m *workModel) regular(kind OutcomeKind, due, end clock.Micros) {
 	m.undone = due
 }
 
-// failedRequest returns RegularWork if no request is left to repeat.
-func (m *workModel) failedRequest() Work {
-	switch {
-	case len(m.failedNights) > 0:
-		return PastWork
-	case m.failedCustom:
-		return CustomWork
+func (m *workModel) irregular(kind OutcomeKind, request modelRequest) {
+	m.failedRequests = slices.DeleteFunc(m.failedRequests, func(r modelRequest) bool { return r == request })
+	if kind == Failed {
+		m.failedRequests = append(m.failedRequests, request)
 	}
-	return RegularWork
 }
 
 // act performs a random run on the record and in the model.
@@ -93,15 +97,12 @@ func (m *workModel) act(f *fleetRecord, random *rand.Rand) string {
 		m.regular(kind, night, end)
 		return fmt.Sprint("a night ", kind)
 	case choice == 1:
-		f.runAll(kind, oneCustomer())
-		m.failedCustom = kind == Failed && len(m.failedNights) == 0
-		return fmt.Sprint("a custom run ", kind)
+		customer := fmt.Sprint("C-", random.IntN(3))
+		f.runAll(kind, runFor(customer))
+		m.irregular(kind, modelRequest{customer: customer})
+		return fmt.Sprint("a run for ", customer, " ", kind)
 	case choice == 2:
 		end := f.runAll(kind, Event{Type: EventRunNow})
-		if kind == Succeeded {
-			m.failedCustom = false
-			clear(m.failedNights)
-		}
 		if kind == Failed && m.failures > 0 {
 			now = m.undone // a failed repair leaves the same work undone
 		}
@@ -111,22 +112,23 @@ func (m *workModel) act(f *fleetRecord, random *rand.Rand) string {
 
 	night := m.nights[max(0, len(m.nights)-1-random.IntN(3))]
 	end := f.runAll(kind, backfillOf(night))
-	switch {
-	case m.failures > 0 && night >= m.undone || m.failures == 0 && night >= m.latest:
+	regular := m.failures > 0 && night >= m.undone || m.failures == 0 && night >= m.latest
+	if regular {
 		m.regular(kind, night, end)
-	case kind == Failed:
-		m.failedCustom, m.failedNights[night] = false, true
 	}
-	if kind == Succeeded {
-		delete(m.failedNights, night)
+	if !regular || kind == Succeeded {
+		m.irregular(kind, modelRequest{night: night})
 	}
 	return fmt.Sprint("a backfill of ", night.Time(), " ", kind)
 }
 
 func (m *workModel) check(f *fleetRecord) error {
-	failedRequest := RegularWork
+	var requests []FailedRequest
 	if failure := f.st.CurrentIrregularFailure(); failure != nil {
-		failedRequest = failure.Work()
+		requests = failure.Requests
+	}
+	same := func(got FailedRequest, want modelRequest) bool {
+		return got.For == want.night && (want.customer == "" || got.isRepeatedBy(&Run{Params: runFor(want.customer).Params}))
 	}
 	streak, last := f.st.FailureStreak(f.spec), f.st.LastSuccess()
 	switch {
@@ -136,8 +138,8 @@ func (m *workModel) check(f *fleetRecord) error {
 		return fmt.Errorf("the last success is %v, want %v", last.Time(), m.lastSuccess.Time())
 	case m.lastSuccess != 0 && (f.st.SuccessTimer(f.spec)-last).Duration().Abs() > time.Millisecond:
 		return fmt.Errorf("success-within counts from %v, want %v", f.st.SuccessTimer(f.spec).Time(), last.Time())
-	case failedRequest != m.failedRequest():
-		return fmt.Errorf("the failed request did %v work, want %v", failedRequest, m.failedRequest())
+	case !slices.EqualFunc(requests, m.failedRequests, same):
+		return fmt.Errorf("the failed requests are %+v, want %+v", requests, m.failedRequests)
 	case m.failures > 0 && f.spec.Keep < 0 && f.st.CurrentFailure(f.spec) == nil:
 		return fmt.Errorf("a job without a history has lost the cause of %+v", streak)
 	}
@@ -152,7 +154,7 @@ func TestSuccessCountsOnlyForItsOwnWork(t *testing.T) {
 		if seed%3 == 0 {
 			job.EveryPod, pods = jobdef.AllPods, 3
 		}
-		f, m := newFleetRecord(t, job, pods), &workModel{failedNights: map[clock.Micros]bool{}}
+		f, m := newFleetRecord(t, job, pods), &workModel{}
 		var log []string
 		for range 40 {
 			log = append(log, m.act(f, random))
@@ -160,6 +162,45 @@ func TestSuccessCountsOnlyForItsOwnWork(t *testing.T) {
 				t.Fatalf("seed %d: after %q: %v", seed, log, err)
 			}
 		}
+	}
+}
+
+func TestFailedRequestsBeyondTheLimitNeedADismissal(t *testing.T) {
+	for _, count := range []int{maxFailedRequests, maxFailedRequests + 1, 10 * maxFailedRequests} {
+		f := newFleetRecord(t, invoicesJob(schedule.Every(24*time.Hour)), 1)
+		for _, kind := range []OutcomeKind{Failed, Succeeded} {
+			for i := range count {
+				f.runAll(kind, runFor(fmt.Sprint("C-", i)))
+			}
+		}
+		if count > maxFailedRequests {
+			rest := f.st.CurrentIrregularFailure().Requests
+			if len(rest) != 1 || rest[0].Merged != count-maxFailedRequests {
+				t.Fatalf("%d requests leave %+v", count, rest)
+			}
+			f.step(Event{Type: EventCancel, Fire: rest[0].Fire})
+		}
+		if failure := f.st.CurrentIrregularFailure(); failure != nil {
+			t.Errorf("%d requests leave %+v", count, failure)
+		}
+	}
+}
+
+func TestLostCustomRunIsWithdrawnOnlyForItsOwnPod(t *testing.T) {
+	job := invoicesJob(schedule.Every(24 * time.Hour))
+	job.EveryPod = jobdef.AllPods
+	f := newFleetRecord(t, job, 2)
+	f.step(oneCustomer())
+	lost := slices.Clone(f.st.Runs)
+	f.finishAll(func(*Run) OutcomeKind { return Lost })
+	for i := range lost {
+		if f.st.CurrentIrregularFailure() == nil {
+			t.Fatalf("the failure has ended after %d of %d late successes", i, len(lost))
+		}
+		f.step(Event{Type: EventFinished, Run: &lost[i], RunResult: RunResult{Claim: lost[i].Claim, Kind: Succeeded, At: f.env.Now}})
+	}
+	if failure := f.st.IrregularFailure; failure != nil {
+		t.Errorf("the state still has %+v", failure)
 	}
 }
 
