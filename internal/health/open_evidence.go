@@ -66,9 +66,10 @@ func (c *Cluster) tasksMove(o *core.OpenProblem) bool {
 		task, known := c.tasks[o.Task]
 		return known && (task == nil || task.Done() || task.Paused == nil && !isRepeated(task))
 	}
+	reportedUntil := o.Seen.Add(-Silence) // that check may have fallen between two long tasks, before the heartbeat showed the success
 	succeeded := func(a core.Activity) bool {
 		pod := PodOf(c.Pods, a.Session)
-		return a.Tasks && a.Queue == o.Queue && a.Succeeded.After(o.Seen) && pod != nil && pod.Serves(o.Queue, o.Handler)
+		return a.Tasks && a.Queue == o.Queue && a.Succeeded.After(reportedUntil) && pod != nil && pod.Serves(o.Queue, o.Handler)
 	}
 	return c.backlogIsBelow(o, 1) || slices.ContainsFunc(c.Survey.Activity, succeeded)
 }
