@@ -48,7 +48,7 @@ func runTwiceWithArchive(t *testing.T, store core.Store, dir string, schedule co
 	go func() { ended <- s.Run(ctx) }()
 	waitfor.Condition(t, "both runs have ended", func() bool {
 		job, err := s.Job(ctx, "report")
-		return err == nil && job.Counts.Succeeded >= 2
+		return err == nil && job.Counts.Succeeded == 2
 	})
 	stop()
 	if err := <-ended; err != nil {
@@ -105,9 +105,9 @@ func TestWhyFindsAnArchivedBackfillByItsOriginalTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	night := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -5)
-	runTwiceWithArchive(t, store, dir, core.Cron("0 0 * * *", "UTC"), func(s *core.Scheduler) error {
-		_, err := s.Backfill(t.Context(), "report", night, night.AddDate(0, 0, 2))
+	night := time.Date(2016, time.February, 29, 0, 0, 0, 0, time.UTC) // a rare schedule adds no run during the test
+	runTwiceWithArchive(t, store, dir, core.Cron("0 0 29 2 *", "UTC"), func(s *core.Scheduler) error {
+		_, err := s.Backfill(t.Context(), "report", night, night.AddDate(5, 0, 0))
 		return err
 	})
 	code, stdout, stderr := run(t, url, "why", "report", night.Format(time.RFC3339))

@@ -185,9 +185,12 @@ func irregularFailuresOf(spec *jobdef.Spec, state *step.State) (failures []Outco
 			details = &f.PodFailure
 		}
 		o := latestRunOf(spec, details)
-		o.Work, o.Cause, o.Count = Work(request.Work()), CauseManual, request.Merged+1
+		o.Work = Work(request.Work())
+		o.Count = request.Merged + 1
+		o.Cause = CauseManual
 		if o.Work == PastWork {
-			o.Cause, o.Nominal = CauseBackfill, request.For.Time()
+			o.Cause = CauseBackfill
+			o.Nominal = request.For.Time()
 		}
 		failures = append(failures, o)
 	}

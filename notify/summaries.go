@@ -112,7 +112,8 @@ func (a *summaryAlert) update(s *summary, now time.Time) bool {
 	known, minor := slices.Contains(a.Kinds, s.Kind), s.Severity == string(health.Notice)
 	early := now.Sub(a.Seen) < s.delay-time.Second // jitter must not make the notice wait for another reading
 	reminds := s.lastFailure.After(a.Reported) && now.Sub(a.Reported) >= reminderInterval
-	if known && (minor || !a.Minor) && !reminds || early {
+	becameSevere := a.Minor && !minor
+	if due := !known || becameSevere || reminds; early || !due {
 		return false
 	}
 	if !known {

@@ -14,8 +14,8 @@ func fixError(theError, then Remedy) Remedy {
 	return Advise("correct ", theError, ", and then ", then)
 }
 
-// errorOfRegularWork names the failed run's time if other work has run since, which "belfry why" would
-// explain instead.
+// errorOfRegularWork refers to the error of the job's latest failed regular run. It names that run's time if
+// the latest run did other work, because "belfry why" explains the latest run by default.
 func errorOfRegularWork(j *core.JobStatus) Remedy {
 	if last := explain.LastFailure(j); last != nil && len(j.Recent) > 0 && j.Recent[0].Work != core.RegularWork {
 		return errorOfRun(j.ID, last.Fire)

@@ -66,7 +66,8 @@ func (c *Cluster) tasksMove(o *core.OpenProblem) bool {
 		task, known := c.tasks[o.Task]
 		return known && (task == nil || task.Done() || task.Paused == nil && !isRepeated(task))
 	}
-	reportedUntil := o.Seen.Add(-Silence) // that check may have fallen between two long tasks, before the heartbeat showed the success
+	// The check that found the stall may have run between two long tasks, before a heartbeat showed the first one's success.
+	reportedUntil := o.Seen.Add(-Silence)
 	succeeded := func(a core.Activity) bool {
 		pod := PodOf(c.Pods, a.Session)
 		return a.Tasks && a.Queue == o.Queue && a.Succeeded.After(reportedUntil) && pod != nil && pod.Serves(o.Queue, o.Handler)

@@ -27,7 +27,7 @@ type archiveSearch struct {
 	job     *core.JobStatus // nil if the store's status of the job is not known
 
 	found    *core.Outcome
-	backfill *core.Outcome // the latest backfill of the fire time; the search ends early if it sets found
+	backfill *core.Outcome // the latest backfill of the fire time; reliable only if found is nil
 }
 
 // run sets s.found if the archive has the outcome. The archive is ordered by end time, newest first, and
