@@ -12,8 +12,8 @@ import (
 // ID. That is the first unfinished one with the same group, queue and priority. The result is "" if no
 // such task is ahead, and can be "" until ten minutes before the given task's start time.
 //
-// TaskInFront reads only the start of a backlog. It returns [ErrForbidden] unless the [Access] of ctx
-// may read both tasks.
+// TaskInFront reads only the start of a backlog, including all tasks that share the first start time.
+// It returns [ErrForbidden] unless the [Access] of ctx may read both tasks.
 func (s *Scheduler) TaskInFront(ctx context.Context, id string) (string, error) {
 	front, err := s.findTaskInFront(ctx, id)
 	if err != nil {

@@ -34,7 +34,8 @@ type Read struct {
 	began   clock.Micros
 	queries []storetype.DueQuery // the rest of the line; nil until the read begins
 	cursor  lane.Cursor
-	found   []*Observation
+	found   []Observation
+	omitted place // the first place for which a serial read had no room in found
 }
 
 // Queries returns the queries for the rest of the line. The next page is the first result that is
@@ -97,6 +98,7 @@ func (d *Dispatcher) beginRead(read *Read) {
 	read.since = d.now.Mono
 	read.Serial = l.serial
 	read.Ordered = l.ordered
+	read.omitted = place{at: clock.Never}
 
 	limit := l.pace.nextPage(d.now.Mono, l.readers, d.headLimit(l)/2)
 	if read.Serial { // the page has the tasks to confirm, and those for the next read
@@ -170,11 +172,9 @@ func (d *Dispatcher) addPage(read *Read, page []Observation) {
 	own := slices.DeleteFunc(page, func(o Observation) bool {
 		return !o.InLane || d.laneKeyOf(&o.Label) != read.lane.laneKey || !d.belongs(read.lane, &o)
 	})
-	if len(own) < len(page) { // a long read of a shared line must not keep the other lanes' entries in memory
-		own = slices.Clone(own)
-	}
-	for i := range own {
-		read.found = append(read.found, &own[i])
+	read.found = append(read.found, own...)
+	if read.Serial {
+		d.keepFirstPlaces(read)
 	}
 }
 
@@ -182,16 +182,21 @@ func inRange(query *storetype.DueQuery, position clock.Micros) bool {
 	return clock.FromTime(query.From) <= position && position < clock.FromTime(query.To)
 }
 
-// hasEnough reports whether a read has found a task that the pod could not use before.
+// hasEnough reports whether a read has found a task that the pod could not use before. A serial read
+// must also have passed that task's millisecond, unless it has no room for more tasks.
 func (d *Dispatcher) hasEnough(read *Read) bool {
 	if !read.Serial {
 		return len(read.found) > 0
 	}
-	i := slices.IndexFunc(read.found, func(o *Observation) bool {
-		t := d.tasks[o.Key]
-		return !d.departed.outdate(o) && (t == nil || t.stage == Waiting && !read.lane.usable(t))
-	})
-	return i >= 0 && (read.found[i].At < read.cursor.At || len(read.found)-i >= maxTiedTasks)
+	needed := read.omitted.at
+	for i := range read.found {
+		o := &read.found[i]
+		if t := d.tasks[o.Key]; !d.departed.outdate(o) && (t == nil || t.stage == Waiting && !read.lane.usable(t)) {
+			needed = o.At
+			break
+		}
+	}
+	return needed < read.cursor.At
 }
 
 // extendHead adds the result of a read to its lane.
@@ -205,9 +210,10 @@ func (d *Dispatcher) extendHead(read *Read) {
 	l.unread = end
 	l.failures = 0
 	l.retryAt = 0
-	l.rewind(l.missed)
+	l.rewind(min(l.missed, read.omitted.at))
 
-	for _, o := range read.found {
+	for i := range read.found {
+		o := &read.found[i]
 		if d.tasks[o.Key] != nil {
 			d.Observe(o)
 		} else if !d.departed.outdate(o) {

@@ -113,6 +113,7 @@ func (x *Index) measureLine(ctx context.Context, line lane.Line) (backlogs, erro
 }
 
 // readHead returns enough entries of a line to include its first task, and reports whether those are all.
+// It can miss the first of more than maxHeadEntries tasks with one start time, because a survey must be cheap.
 func (x *Index) readHead(ctx context.Context, line lane.Line) (head []storetype.Record, whole bool, err error) {
 	queries := line.Queries(lane.Cursor{}, x.now)
 	head, err = x.readRanges(ctx, queries, walkPage)

@@ -10,16 +10,17 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// maxHeadEntries is how many entries of a line are searched for its first task. The index sorts the
-// entries of one millisecond by key, and pods keep the order of this many.
+// maxHeadEntries is how many entries of a line are searched for the first task of a lane.
 const maxHeadEntries = 2000
 
 // OrderedTasks returns the ordered tasks of a lane in the order in which they would start.
 func (x *Index) OrderedTasks(ctx context.Context, id lane.ID) ([]Task, error) {
-	return x.readOrdered(ctx, id, id.Line().Queries(lane.Cursor{}, x.now), math.MaxInt)
+	recs, err := x.readRanges(ctx, id.Line().Queries(lane.Cursor{}, x.now), math.MaxInt)
+	return x.orderedAmong(recs, id), err
 }
 
 // InFrontOf returns the key of the first ordered task in the lane of the task with the given key. It
@@ -34,31 +35,50 @@ func (x *Index) InFrontOf(ctx context.Context, key string) (string, error) {
 		return "", nil
 	}
 
-	id := task.Lane()
-	tasks, err := x.readOrdered(ctx, id, id.Line().Between(0, task.place+clock.Millisecond, x.now), maxHeadEntries)
-	if err != nil || len(tasks) == 0 || comparePlaces(&tasks[0], &task) >= 0 {
+	first, err := x.firstOrdered(ctx, task.Lane(), task.place)
+	if err != nil || first == nil || comparePlaces(first, &task) >= 0 {
 		return "", err
 	}
-	return tasks[0].Key, nil
+	return first.Key, nil
 }
 
-// readOrdered returns a lane's ordered tasks among the first limit entries of the queries, sorted.
-func (x *Index) readOrdered(ctx context.Context, id lane.ID, queries []storetype.DueQuery, limit int) ([]Task, error) {
-	var tasks []Task
-	for _, query := range queries {
-		recs, err := x.read(ctx, query, limit)
+// firstOrdered returns the first ordered task of a lane, or nil if there is none up to the given time.
+func (x *Index) firstOrdered(ctx context.Context, id lane.ID, until clock.Micros) (*Task, error) {
+	head, err := x.readRanges(ctx, id.Line().Between(0, until+clock.Millisecond, x.now), maxHeadEntries)
+	tasks := x.orderedAmong(head, id)
+	if err != nil || len(tasks) == 0 {
+		return nil, err
+	}
+	first, last := &tasks[0], &head[len(head)-1]
+	position := clock.FromTime(last.Due)
+	if len(head) < maxHeadEntries || id.Line().Position(first.place) != position {
+		return first, nil
+	}
+
+	// The index sorts the entries of one millisecond by key, so any of the others can be the first.
+	rest := lane.Query(position, position+1)
+	rest.AfterKey = last.Key
+	rest.Limit = storetype.MaxBatch
+	for page, err := range storeio.IndexPages(ctx, x.client.Store, len(x.stripes), rest) {
 		if err != nil {
 			return nil, err
 		}
-		limit -= len(recs)
-		for i := range recs {
-			if task := Describe(&recs[i], x.now); task.Ordered && task.Lane() == id {
-				tasks = append(tasks, task)
-			}
+		if tasks := x.orderedAmong(page, id); len(tasks) > 0 && comparePlaces(&tasks[0], first) < 0 {
+			first = &tasks[0]
+		}
+	}
+	return first, nil
+}
+
+// orderedAmong returns a lane's ordered tasks among some entries, sorted.
+func (x *Index) orderedAmong(recs []storetype.Record, id lane.ID) (tasks []Task) {
+	for i := range recs {
+		if task := Describe(&recs[i], x.now); task.Ordered && task.Lane() == id {
+			tasks = append(tasks, task)
 		}
 	}
 	slices.SortFunc(tasks, func(a, b Task) int { return comparePlaces(&a, &b) })
-	return tasks, nil
+	return tasks
 }
 
 func comparePlaces(a, b *Task) int { return placeOf(a).compare(placeOf(b)) }
