@@ -30,7 +30,8 @@ type emptyResponse struct{}
 // listed at another address. It also does so after a long time without leader contact, because the
 // leader may have removed the member as dead.
 func (n *node) keepJoined(ctx context.Context) {
-	interval := 50 * time.Millisecond // poll quickly at first, because the pod is waiting to start
+	interval := 50 * time.Millisecond                         // poll quickly at first, because the pod is waiting to start
+	electionTime := max(3*time.Second, 5*n.settings.Election) // a healthy cluster has a leader within this time
 	for lastContact := time.Now(); sleep(ctx, interval); {
 		if n.leaving.Load() {
 			return
@@ -39,7 +40,7 @@ func (n *node) keepJoined(ctx context.Context) {
 			lastContact, interval = time.Now(), discoveryInterval
 			continue
 		}
-		if n.inConfiguration() && time.Since(lastContact) < max(3*time.Second, 5*n.settings.Election) {
+		if n.inConfiguration() && time.Since(lastContact) < electionTime {
 			continue
 		}
 		err := n.requestJoin(ctx)
@@ -47,7 +48,7 @@ func (n *node) keepJoined(ctx context.Context) {
 			n.joinErr.Store(nil)
 		} else if ctx.Err() == nil {
 			n.joinErr.Store(&err)
-			if !n.inConfiguration() && time.Since(lastContact) > discoveryInterval {
+			if !n.inConfiguration() && time.Since(lastContact) > electionTime {
 				if missed, ok := n.logLimiter.Allow(); ok {
 					n.log.Warn("this member has not joined the cluster yet", slog.Any("error", err), slog.Int("more", missed))
 				}

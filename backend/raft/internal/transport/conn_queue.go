@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"net"
 	"sync"
 )
@@ -47,18 +48,18 @@ func newConnQueue(addr net.Addr) *connQueue {
 	return &connQueue{addr: addr, conns: make(chan net.Conn, maxQueued)}
 }
 
-// offer adds a connection to the queue. It returns false if the queue is full or closed.
-func (q *connQueue) offer(c net.Conn) bool {
+// offer adds a connection to the queue. It returns [net.ErrClosed] if the queue is closed.
+func (q *connQueue) offer(c net.Conn) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
-		return false
+		return net.ErrClosed
 	}
 	select {
 	case q.conns <- c:
-		return true
+		return nil
 	default:
-		return false
+		return errors.New("the accept queue is full")
 	}
 }
 

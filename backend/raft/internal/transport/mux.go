@@ -181,11 +181,17 @@ func (m *Mux) route(raw net.Conn, done func() bool) error {
 		_ = c.Close()
 		return fmt.Errorf("the connection is neither a Raft stream nor an HTTP request (its first byte is %#x)", b)
 	}
-	if !done() || !to.offer(&prefixedConn{c, first}) {
-		_ = c.Close()
-		return errors.New("the accept queue is full or closed")
+	err = net.ErrClosed
+	if done() {
+		err = to.offer(&prefixedConn{c, first})
 	}
-	return nil
+	if err != nil {
+		_ = c.Close()
+	}
+	if errors.Is(err, net.ErrClosed) { // the member is stopping
+		return nil
+	}
+	return err
 }
 
 // rejectPlaintext closes a connection whose TLS handshake failed. If the peer sent plaintext Raft

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -245,6 +246,25 @@ func TestMuxAcceptQueueFull(t *testing.T) {
 		}
 		if err := m.Close(); err != nil {
 			t.Errorf("closing twice: %v", err)
+		}
+	})
+}
+
+// A stopping member closes its HTTP server before its port.
+func TestMuxDoesNotWarnOfConnectionsDuringAShutdown(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := testutil.NewPipeNetwork()
+		l, err := n.Listen("a:1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var log bytes.Buffer
+		m := NewMux(l, Security{}, slog.New(slog.NewTextHandler(&log, nil)))
+		m.HTTPListener().Close()
+		err = expectClosed(t, dialAndSend(t, n, "a:1", "G"))
+		synctest.Wait()
+		if err := errors.Join(err, m.Close()); err != nil || log.Len() > 0 {
+			t.Errorf("got %v and the log %q", err, &log)
 		}
 	})
 }

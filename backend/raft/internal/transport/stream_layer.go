@@ -167,10 +167,7 @@ func (t *StreamLayer) acceptPreamble(c *streamConn) error {
 	}
 	_ = c.SetDeadline(time.Time{}) // a failure here also fails the next read
 	c.from = p.From
-	if !t.accepted.offer(c) {
-		return errors.New("the accept queue is full or closed")
-	}
-	return nil
+	return t.accepted.offer(c)
 }
 
 func (t *StreamLayer) isOpen() bool {
