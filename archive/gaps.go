@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// An outcomeGap is a period whose outcomes may be missing. A pod dropped Count outcomes because
-// its buffer was full, or Pod ended without archiving its last outcomes, or the archive began at To.
+// An outcomeGap is a period whose outcomes may be missing. A pod dropped up to Count outcomes because
+// a buffer was full, or Pod ended without archiving its last outcomes, or the archive began at To.
 type outcomeGap struct {
 	From  time.Time `json:"from"`
 	To    time.Time `json:"to"`
@@ -54,7 +54,7 @@ func describeGaps(gaps []outcomeGap, q *OutcomeQuery) []string {
 		notes = append(notes, fmt.Sprintf("the archive has no outcomes from before %s, when it was enabled", noteTime(began)))
 	}
 	if dropped.Count > 0 {
-		notes = append(notes, dropped.note(fmt.Sprintf("the archive did not accept %d outcomes of all jobs in time", dropped.Count)))
+		notes = append(notes, dropped.note(fmt.Sprintf("the archive did not receive up to %d outcomes of all jobs in time", dropped.Count)))
 	}
 	switch {
 	case len(pods) == 1:

@@ -19,7 +19,10 @@ const (
 	eventDelay    = 5 * time.Second // between the end of a run and its event, if the store is slow
 )
 
-var errOutcomesFull = errors.New("too many outcomes are waiting for the archive")
+var (
+	errOutcomesFull  = errors.New("too many outcomes are waiting for the archive")
+	errEventsDropped = errors.New("the pod has dropped events, because its event listener is too slow")
+)
 
 // An outcomeQueue holds the outcomes that the archive has not accepted yet.
 type outcomeQueue struct {
@@ -29,6 +32,10 @@ type outcomeQueue struct {
 	records []record // in the order of arrival, including those that are being uploaded
 	weight  int64
 	gap     outcomeGap
+
+	// listening is the time of the event that the program's own listener is handling, or zero. Later
+	// outcomes wait behind that event.
+	listening time.Time
 }
 
 func (w *Writer) addOutcome(o *core.Outcome) {
@@ -53,18 +60,34 @@ func (w *Writer) addOutcome(o *core.Outcome) {
 	}
 }
 
-// waiting reports whether any outcome or gap has not been stored.
+// addDroppedEvents records a gap for the events that the pod has dropped because its listener was too
+// slow. Any of them can have been an outcome.
+func (w *Writer) addDroppedEvents(ev *core.Event) {
+	q := &w.outcomes
+	q.mu.Lock()
+	q.gap.add(outcomeGap{From: ev.Time.Add(-eventDelay), To: time.Now().Add(eventDelay), Count: ev.Count})
+	q.mu.Unlock()
+	w.health.noteDropped(0, errEventsDropped)
+}
+
+func (q *outcomeQueue) setListening(t time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.listening = t
+}
+
+// waiting reports whether any outcome or gap may not have been stored.
 func (q *outcomeQueue) waiting() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.records) > 0 || q.gap.Count > 0
+	return len(q.records) > 0 || q.gap.Count > 0 || !q.listening.IsZero()
 }
 
 // storedUntil returns a time before which all outcomes of this pod are in the archive.
 func (q *outcomeQueue) storedUntil(now time.Time) time.Time {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	until := earliest(now, q.gap.From)
+	until := earliest(earliest(now, q.listening), q.gap.From)
 	if len(q.records) > 0 {
 		until = earliest(until, q.records[0].Time)
 	}

@@ -127,6 +127,11 @@ func (w *Writer) Attach(o *core.Options) {
 		if hasOutcome && !leftToCopyIncidents {
 			w.addOutcome(&ev.Outcome)
 		}
+		if ev.Kind == core.EventDropped {
+			w.addDroppedEvents(&ev)
+		}
+		w.outcomes.setListening(cmp.Or(ev.Time, time.Now())) // some kinds of events have no time
+		defer w.outcomes.setListening(time.Time{})
 		next(ev)
 	}
 }

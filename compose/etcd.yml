@@ -28,7 +28,7 @@ x-pod: &pod
     BELFRY_BACKEND: etcd://etcd:2379 # store
   volumes:
     - evidence:/evidence
-  stop_grace_period: 40s # longer than the pod's drain timeout
+  stop_grace_period: 45s # a pod exits within --drain (30 s) plus 10 s
 
 x-follower: &follower
   <<: *pod

@@ -40,7 +40,8 @@ type Event struct {
 	Waited time.Duration
 
 	// Count is the number of failures that an EventRepeated stands for. The other fields of that event
-	// describe the latest of them.
+	// describe the latest of them. For EventDropped, it is the number of events that the listener has
+	// missed since the previous such report, and Time is when the first of them happened.
 	Count int
 
 	// ByRequest is true if the outcome or retry was recorded by a call such as [Scheduler.CancelTask]
@@ -72,12 +73,13 @@ const (
 	EventRepeated                        // a summary of the failures that [Event.Log] has omitted; each was also delivered as its own event
 	EventStuck                           // a handler has ignored its cancellation for five seconds; Err has its stack trace
 	EventSuspect                         // a run that has lost its pod repeatedly is starting apart from other such runs
+	EventDropped                         // the listener was too slow, and has missed Count events; see [Options.OnEvent]
 )
 
 //nolint:gochecknoglobals // constant table
 var eventNames = []string{
 	"", "claimed", "started", "retry", "ended", "skipped", "conflict", "refused", "session", "pod", "clock", "store", "unserved", "unreadable", "space",
-	"repeated", "stuck", "suspect",
+	"repeated", "stuck", "suspect", "dropped",
 }
 
 // String returns the kind's name.
@@ -102,7 +104,7 @@ func (e *Event) level() slog.Level {
 			return slog.LevelDebug
 		}
 		return slog.LevelWarn
-	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable, EventSpace, EventRepeated, EventStuck, EventSuspect:
+	case EventRefused, EventPod, EventClock, EventUnserved, EventUnreadable, EventSpace, EventRepeated, EventStuck, EventSuspect, EventDropped:
 		return slog.LevelWarn
 	case EventSession, EventStore:
 		if e.Err != nil {
@@ -159,6 +161,8 @@ func (e *Event) message() string {
 		return "a handler ignores its cancellation and keeps its worker; make it return when its context ends, and restart this pod"
 	case EventSuspect:
 		return "starting a run that was present at repeated crashes; if this pod crashes now, that run is the likely cause"
+	case EventDropped:
+		return "this log has missed events, because it or the event listener was too slow"
 	case EventRepeated:
 		if e.Outcome.Kind == 0 {
 			return "more runs did not succeed and will be retried; only the latest is shown"
@@ -237,6 +241,9 @@ func (e *Event) attrs() []slog.Attr {
 	a := []slog.Attr{slog.String("event", e.Kind.String()), slog.String("pod", e.Pod)}
 	if e.Kind == EventRepeated {
 		a = append(a, slog.String("handler", e.Handler), slog.Int("count", e.Count))
+	}
+	if e.Kind == EventDropped {
+		a = append(a, slog.Int("count", e.Count), slog.Time("since", e.Time))
 	}
 	if e.Session != "" {
 		a = append(a, slog.String("session", e.Session))

@@ -5,31 +5,31 @@ import (
 	"context"
 	"log/slog"
 	"runtime/debug"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
-// A notifier delivers events to the listener one at a time and in order. While the pod runs, loop
-// delivers them. At other times, the calls that cause them do.
+// A notifier delivers events to the listener one at a time and in order. During Run, loop delivers
+// them. At other times, the calls that cause them do.
 type notifier struct {
-	pod    string
-	log    *slog.Logger // nil if Options.OnEvent is set, which receives all events regardless of log level
-	panics *slog.Logger // logs panics in the listener
-	listen func(Event)
-	wake   chan struct{}
-	turn   chan struct{} // full while a goroutine is responsible for the delivery
+	pod      string
+	log      *slog.Logger // nil if Options.OnEvent is set, which receives all events regardless of log level
+	problems *slog.Logger // logs dropped events, and panics in the listener
+	listen   func(Event)
+	wake     chan struct{}
+	turn     chan struct{} // full while a goroutine is responsible for the delivery
+	queue    eventQueue
+	warning  atomic.Bool // a warning is being logged
 
 	repeats repeats // used only by loop
-
-	mu    sync.Mutex
-	queue []Event
 }
 
-func newNotifier(o *Options) *notifier {
+func newNotifier(o *Options, storeClock *clock.Clock) *notifier {
 	log := cmp.Or(o.Logger, slog.Default())
-	n := &notifier{pod: o.Name, panics: log, listen: o.OnEvent, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
+	n := &notifier{pod: o.Name, problems: log, listen: o.OnEvent, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
+	n.queue.now = func() time.Time { return storeClock.StoreTime().Time() }
 	switch {
 	case o.OnEvent == nil:
 		n.log = log
@@ -54,22 +54,21 @@ func (n *notifier) wants(kind EventKind) bool {
 	return n.log.Enabled(context.Background(), event.level()) //nolint:forbidigo // an event outlives the call that caused it
 }
 
-// emit queues an event. It never blocks.
+// emit queues an event. It never blocks, because a pod must keep working beside a listener that hangs.
 func (n *notifier) emit(event Event) {
-	event.Pod = n.pod
-	n.mu.Lock()
-	n.queue = append(n.queue, event)
-	n.mu.Unlock()
+	if !n.queue.push(&event) {
+		n.warnOfDrops(dropReportInterval)
+	}
 	clock.Signal(n.wake)
 }
 
 // flush delivers the queued events, unless another goroutine will. It does not wait for that
 // goroutine, so a listener may call the Scheduler.
 func (n *notifier) flush() {
-	for n.hasQueued() {
+	for n.queue.length() > 0 {
 		select {
 		case n.turn <- struct{}{}:
-			n.deliver(n.takeQueued())
+			n.deliver(func(*Event) {})
 			<-n.turn
 		default:
 			return
@@ -77,23 +76,43 @@ func (n *notifier) flush() {
 	}
 }
 
-func (n *notifier) hasQueued() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return len(n.queue) > 0
+// start delivers events in the background. The result ends that within the given time.
+func (n *notifier) start() (stop func(limit time.Duration)) {
+	stopping, expired, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		n.loop(stopping, expired)
+	}()
+	return func(limit time.Duration) {
+		close(stopping)
+		// A listener that falls behind gets the second half of its time for the failures alone. The last
+		// tenth is for the report of what it has missed.
+		if !awaitDone(done, limit/2) {
+			n.queue.drop((*Event).routine)
+			if !awaitDone(done, limit/2-limit/10) {
+				close(expired)
+				n.queue.drop(func(*Event) bool { return true })
+			}
+		}
+		deadline := time.Now().Add(limit / 10)
+		awaitDone(n.warnOfDrops(0), time.Until(deadline))
+		awaitDone(done, time.Until(deadline))
+	}
 }
 
-func (n *notifier) takeQueued() []Event {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	events := n.queue
-	n.queue = nil
-	return events
+// awaitDone reports whether done is closed within the limit.
+func awaitDone(done <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-done:
+		return true
+	case <-time.After(limit):
+		return false
+	}
 }
 
-// loop delivers events until stop is closed, and then delivers the remaining ones and the last
-// summaries.
-func (n *notifier) loop(stop <-chan struct{}) {
+// loop delivers events until stop is closed, and then delivers the remaining ones. The last summaries
+// follow unless the time has expired.
+func (n *notifier) loop(stop, expired <-chan struct{}) {
 	n.turn <- struct{}{}
 	defer func() {
 		<-n.turn
@@ -104,14 +123,18 @@ func (n *notifier) loop(stop <-chan struct{}) {
 	for {
 		select {
 		case <-stop:
-			n.drain()
-			n.deliver(n.repeats.endInterval())
+			n.deliver(n.repeats.observe)
+			select {
+			case <-expired:
+			default:
+				n.emitSummaries()
+			}
 			return
 		case <-n.wake:
-			n.deliverQueued()
+			n.deliver(n.repeats.observe)
 		case <-intervalEnd:
 			intervalEnd = nil
-			n.deliver(n.repeats.endInterval())
+			n.emitSummaries()
 		}
 		if intervalEnd == nil && len(n.repeats.series) > 0 {
 			intervalEnd = time.After(repeatInterval)
@@ -119,26 +142,18 @@ func (n *notifier) loop(stop <-chan struct{}) {
 	}
 }
 
-func (n *notifier) drain() {
-	for more := true; more; {
-		more = n.deliverQueued()
+func (n *notifier) emitSummaries() {
+	summaries := n.repeats.endInterval()
+	for i := range summaries {
+		n.emit(summaries[i])
 	}
 }
 
-// deliverQueued delivers the events that are queued now, and reports whether there were any.
-func (n *notifier) deliverQueued() bool {
-	q := n.takeQueued()
-	for i := range q {
-		n.repeats.observe(&q[i])
-	}
-	n.deliver(q)
-	return len(q) > 0
-}
-
-// deliver passes events to the listener in order. The listener runs in its own goroutine, so a
-// panic or runtime.Goexit affects only the event that caused it.
-func (n *notifier) deliver(events []Event) {
-	for len(events) > 0 {
+// deliver passes as many events to the listener as are queued now, each after prepare has seen it.
+// The listener runs in its own goroutine, so a panic or runtime.Goexit affects only the event that
+// caused it.
+func (n *notifier) deliver(prepare func(*Event)) {
+	for left := n.queue.length(); left > 0; {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -147,10 +162,13 @@ func (n *notifier) deliver(events []Event) {
 					n.logPanic(panicError(p, debug.Stack()))
 				}
 			}()
-			for len(events) > 0 {
-				event := &events[0]
-				events = events[1:]
-				n.listen(*event)
+			for left > 0 {
+				left--
+				if event := n.queue.pop(); event != nil {
+					event.Pod = n.pod
+					prepare(event)
+					n.listen(*event)
+				}
 			}
 		}()
 		<-done
@@ -159,5 +177,28 @@ func (n *notifier) deliver(events []Event) {
 
 func (n *notifier) logPanic(err error) {
 	defer func() { _ = recover() }() // the log handler itself may be what panics
-	n.panics.Error("event listener panicked", slog.String("pod", n.pod), slog.Any("error", err))
+	n.problems.Error("event listener panicked", slog.String("pod", n.pod), slog.Any("error", err))
+}
+
+// warnOfDrops logs that events were dropped, unless the last warning is more recent than the given
+// time. It does so in the background, because the log handler may be the listener that hangs.
+func (n *notifier) warnOfDrops(after time.Duration) (logged <-chan struct{}) {
+	done := make(chan struct{})
+	total := 0
+	if !n.warning.Load() {
+		total = n.queue.warningDue(after)
+	}
+	if total == 0 {
+		close(done)
+		return done
+	}
+	n.warning.Store(true)
+	go func() {
+		defer close(done)
+		defer n.warning.Store(false)
+		defer func() { _ = recover() }() // the log handler is user code
+		n.problems.Warn("the event listener cannot keep up, so events are dropped; make Options.OnEvent and the log handler return quickly",
+			slog.String("pod", n.pod), slog.Int("total", total))
+	}()
+	return done
 }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -62,8 +63,8 @@ func TestRepeatedFailuresAreSummarized(t *testing.T) {
 					event.Log(opts.Logger)
 				}
 			}
-			n, stop := newNotifier(opts), make(chan struct{})
-			go n.loop(stop)
+			n := newNotifier(opts, clock.New(nil))
+			stop := n.start()
 			failTasks := func(count int) {
 				for i := range count {
 					n.emit(retryOf(fmt.Sprint("mail~", i)))
@@ -90,7 +91,7 @@ func TestRepeatedFailuresAreSummarized(t *testing.T) {
 			log.want(t, 2*loggedRepeats, "job=backup")
 
 			failTasks(loggedRepeats + 3)
-			close(stop)
+			stop(time.Second)
 			log.want(t, loggedRepeats+1, "count=3")
 			if want := 1000 + 1 + 5 + 3*loggedRepeats + 3; listener == "OnEvent" && retries != want {
 				t.Errorf("OnEvent received %d retries, want %d", retries, want)

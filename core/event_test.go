@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 )
 
@@ -32,7 +33,7 @@ func TestEventsAreLoggedAsSentences(t *testing.T) {
 	reported := map[string]bool{}
 	for _, ev := range events {
 		var out bytes.Buffer
-		n := newNotifier(&Options{Name: "p", Logger: slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))})
+		n := newNotifier(&Options{Name: "p", Logger: slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))}, clock.New(nil))
 		n.listen(ev)
 		line := out.String()
 		reported[ev.message()] = true

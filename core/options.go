@@ -23,7 +23,7 @@ type Options struct {
 	Concurrency int           // maximum number of concurrent handlers, apart from those that receive notifications; 1 to 100,000; default: 256
 	Queues      []string      // queues whose jobs this pod runs; default: only "default"
 	SessionTTL  time.Duration // time without heartbeats after which other pods take over, 1s to 10m; default: 10s
-	Drain       time.Duration // how long Run waits for handlers at shutdown; default: 30s; negative means no wait
+	Drain       time.Duration // how long Run waits for handlers at shutdown, which can take 10s longer in all; default: 30s; negative means no wait
 
 	Labels map[string]string // up to 32 pod labels, which [Job.EveryPod] can select
 
@@ -45,9 +45,17 @@ type Options struct {
 	// implementation.
 	OnEnqueue func(ctx context.Context, tasks []Task) (done func([]EnqueueResult))
 
+	// OnEvent receives events one at a time and in order. By default, each event is logged.
+	//
+	// A slow listener never delays the pod. Its events wait in memory, up to about 64 MiB. Once half of
+	// that is used, the pod drops routine events such as starts and successes, and at the limit it drops
+	// all. It also drops those that remain at the end of the shutdown. The pod logs a warning about
+	// dropped events, and reports them to the listener in an [EventDropped]. Use a [Middleware] for
+	// slow work that must happen for each attempt.
+	OnEvent func(Event)
+
 	Middleware []Middleware
 	Logger     *slog.Logger     // default: slog.Default()
-	OnEvent    func(Event)      // receives events one at a time, in order, and must return quickly; default: log each event
 	LogEvents  bool             // log the events even if OnEvent is set
 	Adopt      bool             // start a new epoch automatically if the store was emptied or rolled back; default: stop claiming until "belfry adopt"
 	Now        func() time.Time // the pod's wall clock, for testing clock skew; default: time.Now

@@ -3,7 +3,6 @@ package core
 import (
 	"context"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -45,16 +44,10 @@ func newPodHost(s *Scheduler, stripes int) *podHost {
 	return h
 }
 
-// run runs the pod. The notifier outlives the pod, so that it delivers the last events.
+// run runs the pod until ctx ends.
 func (h *podHost) run(ctx context.Context) error {
 	h.scheduler.pod.Store(h.pod)
 	defer h.scheduler.pod.Store(nil)
-
-	stopNotifier := make(chan struct{})
-	var notifying sync.WaitGroup
-	notifying.Go(func() { h.notifier.loop(stopNotifier) })
-	defer notifying.Wait()
-	defer close(stopNotifier)
 
 	// The duties of job sets end with ctx, because a draining pod must not apply its declarations.
 	declarations := duty.NewRunner(ctx, h.pod.Status().Duty)

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
 // A Scheduler manages and runs the jobs in a [Store]. While [Scheduler.Run] is in progress, the
@@ -72,7 +73,7 @@ func New(store Store, opts *Options) (*Scheduler, error) {
 		opts:      o,
 		clock:     clock,
 		client:    storeio.NewClient(store, clock, o.Standby),
-		notifier:  newNotifier(&o),
+		notifier:  newNotifier(&o, clock),
 		templates: jobdef.NewCache(),
 		handlers:  map[string]Handler{},
 	}, nil
@@ -153,11 +154,16 @@ func (s *Scheduler) Epoch() string {
 //   - It keeps claiming triggers until other pods take over its jobs. This step lasts at most three
 //     seconds.
 //   - It waits for running handlers to finish. This step lasts at most [Options.Drain].
-//   - It cancels the remaining handlers and ends the session.
+//   - It cancels the remaining handlers, gives them five seconds to return, stores the outcomes and
+//     ends the session.
+//
+// The rest of Run and the store's Close together take at most Drain plus ten seconds. That holds even
+// if handlers ignore their cancellation, [Options.OnEvent] is slow, or the store does not respond.
+// Such a handler or listener can still be running when Run returns.
 //
 // After the shutdown, Run returns one of these results:
 //   - nil if all handlers finished.
-//   - [ErrDrained] if some handlers were cancelled.
+//   - [ErrDrained] if some handlers were cancelled or are still stuck.
 //   - [ErrUncertain] if the last outcomes could not be written to the store.
 //
 // Before ctx is done, Run returns only with one of these errors:
@@ -175,6 +181,13 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	}
 	s.ran = true
 	s.mu.Unlock()
+
+	deadlines := shutdown.Watch(ctx, s.opts.Drain)
+	stopNotifier := s.notifier.start()
+	defer func() {
+		stopNotifier(deadlines().ForListener())
+		deadlines().LimitClose(s.store)
+	}()
 
 	stripes, err := s.waitForStore(ctx)
 	if err != nil || ctx.Err() != nil {
@@ -195,7 +208,7 @@ func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 		case errors.Is(err, ErrClosed), errors.Is(err, ErrFormat):
 			return 0, err
 		}
-		s.notify(Event{Kind: EventStore, Err: err})
+		s.notifier.emit(Event{Kind: EventStore, Err: err})
 	}
 	return 0, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"time"
 
 	hraft "github.com/hashicorp/raft"
 
@@ -26,13 +27,13 @@ func isListed(hosts []string, addr string) bool {
 }
 
 // prepareShutdown prepares the cluster for this member's shutdown. A member whose vote is needed
-// first waits for the pods that still have outcomes to write.
-func (n *node) prepareShutdown() {
+// first waits for the pods that still have outcomes to write. The node's context ends after limit.
+func (n *node) prepareShutdown(limit time.Duration) {
 	// The flag is set before the other voters are polled. Of two voters that stop at the same time,
 	// at least one therefore sees that it cannot count on the other.
 	n.stopping.Store(true)
 	defer n.warnIfLast()
-	pods := newPodWatch()
+	pods := newPodWatch(limit)
 	if !n.stays() && n.pollMembers(n.voters()).survivesRemoval() {
 		warnOfShrinking(n.log, &n.settings, n.servers())
 		n.leaveOrHold(pods, nil)
@@ -41,7 +42,7 @@ func (n *node) prepareShutdown() {
 
 	// If awaitPods finds no dependent pod, this voter must not call holdQuorum. That call could wait
 	// for a voter that stops later, and then return while that voter needs this one's vote to leave.
-	if serving := n.awaitPods(pods, holdRule{forBusy: holdForSignal}); len(serving) > 0 {
+	if serving := n.awaitPods(pods, holdRule{forBusy: pods.forSignal}); len(serving) > 0 {
 		poll := n.pollMembers(n.servers())
 		if hasSuccessor := poll.staying > 0; hasSuccessor && !n.settings.Stay {
 			n.log.Warn("the other pods would lose the quorum, so this member removes any unreachable voters and leaves; " +

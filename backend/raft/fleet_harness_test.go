@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -20,6 +21,8 @@ import (
 type embeddedFleet struct {
 	t        *testing.T
 	log      *slog.Logger
+	drain    time.Duration
+	expected []error // the errors that Run may return
 	settings []Settings
 	stores   []*Store
 	pods     []*core.Scheduler
@@ -31,12 +34,19 @@ func startEmbedded(t *testing.T, members []Settings, work core.Handler) *embedde
 	return startEmbeddedOn(t, testutil.NewPipeNetwork(), members, work)
 }
 
-// startEmbeddedOn completes the settings of the members, and starts the fleet.
 func startEmbeddedOn(t *testing.T, network transport.Network, members []Settings, work core.Handler) *embeddedFleet {
+	t.Helper()
+	f := newEmbedded(t, network, members)
+	f.start(work)
+	return f
+}
+
+// newEmbedded completes the settings of the members.
+func newEmbedded(t *testing.T, network transport.Network, members []Settings) *embeddedFleet {
 	t.Helper()
 	size := len(members) + 1
 	f := &embeddedFleet{
-		t: t, log: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		t: t, log: slog.New(slog.NewTextHandler(t.Output(), nil)), drain: time.Minute,
 		stores: make([]*Store, size), pods: make([]*core.Scheduler, size), stop: make([]func(), size),
 	}
 	var hosts []string
@@ -49,7 +59,6 @@ func startEmbeddedOn(t *testing.T, network transport.Network, members []Settings
 		f.settings = append(f.settings, s)
 	}
 	f.settings = append(f.settings, Settings{Hosts: hosts, Logger: f.log, network: network})
-	f.start(work)
 	return f
 }
 
@@ -69,7 +78,7 @@ func (f *embeddedFleet) startPod(i int, work core.Handler) {
 	defer cancel()
 	store, err := New(open, f.settings[i])
 	if err == nil {
-		f.pods[i], err = core.New(store, &core.Options{Queues: []string{fmt.Sprint("q", i)}, Drain: time.Minute, Logger: f.log})
+		f.pods[i], err = core.New(store, &core.Options{Queues: []string{fmt.Sprint("q", i)}, Drain: f.drain, Logger: f.log})
 	}
 	if err != nil {
 		f.t.Error(err)
@@ -81,7 +90,11 @@ func (f *embeddedFleet) startPod(i int, work core.Handler) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if err := errors.Join(f.pods[i].Run(ctx), store.Close()); err != nil {
+		err := f.pods[i].Run(ctx)
+		if slices.ContainsFunc(f.expected, func(expected error) bool { return errors.Is(err, expected) }) {
+			err = nil
+		}
+		if err := errors.Join(err, store.Close()); err != nil {
 			f.t.Errorf("pod %d: %v", i, err)
 		}
 	}()

@@ -86,12 +86,13 @@ func (n *node) callRaft(ctx context.Context, fn func() error) error {
 // shuts Raft down.
 const shutdownWait = time.Second
 
-// waitBriefly waits until done is closed, or for shutdownWait at most.
-func waitBriefly(done <-chan struct{}) {
+// waitBriefly waits until done is closed or ctx ends, and for shutdownWait at most.
+func waitBriefly(ctx context.Context, done <-chan struct{}) {
 	timer := time.NewTimer(shutdownWait)
 	defer timer.Stop()
 	select {
 	case <-done:
+	case <-ctx.Done():
 	case <-timer.C:
 	}
 }

@@ -16,12 +16,13 @@ type hclogger struct{ log *slog.Logger }
 
 var _ hclog.Logger = hclogger{}
 
-// noisyMessages are logged by hashicorp/raft on every attempt to contact an unreachable member.
-// They are lowered to debug level, because the leader reports an unreachable member once.
+// noisyMessages are logged by hashicorp/raft on every attempt to contact an unreachable member,
+// or when this member closes its connections. They are lowered to debug level, because the leader
+// reports an unreachable member once.
 var noisyMessages = []string{ //nolint:gochecknoglobals // constant
 	"failed to heartbeat to", "failed to appendEntries to", "failed to contact", "failed to make requestVote RPC",
 	"failed to get conn", "failed to pipeline appendEntries to", "failed to decode incoming command",
-	"failed to flush response",
+	"failed to flush response", "failed to accept connection",
 }
 
 func (h hclogger) Log(level hclog.Level, msg string, args ...any) {

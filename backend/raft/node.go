@@ -59,7 +59,9 @@ type node struct {
 	tasks     sync.WaitGroup
 	raftCalls gate // calls into Raft that are in progress
 	proposals gate // writes that are in progress; closed during a leadership transfer
-	closeOnce sync.Once
+
+	closeOnce  sync.Once
+	closeLimit atomic.Pointer[time.Duration] // nil unless Store.LimitClose was called
 
 	networkMu sync.Mutex // held while mux, stream and http are created or closed
 }

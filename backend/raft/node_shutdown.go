@@ -1,9 +1,12 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"os"
+	"time"
 )
 
 // fatal stops the member after an unrecoverable disk or FSM error. It also closes the network, so
@@ -19,7 +22,7 @@ func (n *node) fatal(err error) {
 		n.closeNetwork()
 	}()
 	if n.settings.Fatal != nil {
-		waitBriefly(closed)
+		waitBriefly(context.WithoutCancel(n.ctx), closed)
 		n.settings.Fatal(err)
 		return
 	}
@@ -47,22 +50,22 @@ const exitFatal = 70
 func (n *node) close() error {
 	var errs []error
 	n.closeOnce.Do(func() {
+		limit := time.Duration(math.MaxInt64)
+		if set := n.closeLimit.Load(); set != nil {
+			limit = *set
+		}
+		inTime, cancel := context.WithTimeout(context.WithoutCancel(n.ctx), limit)
+		defer cancel()
+		defer context.AfterFunc(inTime, n.cancel)()
+
 		if n.running() && !n.failed.Load() {
-			n.prepareShutdown()
+			n.prepareShutdown(limit)
 		}
 		n.cancel()
 		if n.http != nil {
 			errs = append(errs, n.http.Close())
 		}
-		drained := n.raftCalls.close()
-		waitBriefly(drained)
-		if n.raft != nil {
-			errs = append(errs, n.raft.Shutdown().Error())
-			waitBriefly(drained)
-		}
-		if n.stream != nil { // the Raft transport may not exist, and it leaves connections open
-			errs = append(errs, n.stream.Close())
-		}
+		errs = append(errs, n.stopRaft(inTime))
 		if n.mux != nil {
 			errs = append(errs, n.mux.Close())
 		}
@@ -76,4 +79,22 @@ func (n *node) close() error {
 		}
 	})
 	return errors.Join(errs...)
+}
+
+// stopRaft shuts Raft down and closes its connections. It waits for pending calls until ctx ends.
+func (n *node) stopRaft(ctx context.Context) error {
+	drained := n.raftCalls.close()
+	waitBriefly(ctx, drained)
+	if n.stream == nil {
+		return nil
+	}
+	if n.raft == nil {
+		return n.stream.Close()
+	}
+
+	stopped := n.raft.Shutdown()
+	closeErr := n.stream.Close() // before the wait, which would include the calls to unresponsive members
+	err := errors.Join(closeErr, stopped.Error())
+	waitBriefly(ctx, drained)
+	return err
 }

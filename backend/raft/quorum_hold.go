@@ -15,7 +15,7 @@ import (
 )
 
 // These limits bound how long a stopping voter waits for pods that may never be told to stop. The
-// wait for a draining pod has no limit here, because that pod's own drain timeout bounds it.
+// wait for a draining pod ends with that pod's drain timeout, or with the limit for Close.
 const (
 	holdForSignal = 5 * time.Second  // for a serving pod, whose stop signal may be about to arrive
 	holdForRuns   = 20 * time.Second // for a serving pod that is running handlers
@@ -59,8 +59,8 @@ func (n *node) awaitPods(pods *podWatch, rule holdRule) (serving []string) {
 		if first {
 			n.log.Info("keeping the quorum until other pods have stored their outcomes or another voter returns", slog.Any("pods", waiting))
 		}
-		if !sleep(n.ctx, holdPoll) {
-			return nil
+		if !sleep(n.ctx, holdPoll) { // the time for Close has run out
+			return slices.Concat(waiting, overdue)
 		}
 	}
 }
@@ -68,11 +68,12 @@ func (n *node) awaitPods(pods *podWatch, rule holdRule) (serving []string) {
 // A podWatch follows the pods' heartbeats during a shutdown.
 type podWatch struct {
 	start      time.Time
+	forSignal  time.Duration        // holdForSignal, or less to keep time for leaving the cluster
 	heartbeats map[string]heartbeat // by session ID
 }
 
-func newPodWatch() *podWatch {
-	return &podWatch{start: time.Now(), heartbeats: map[string]heartbeat{}}
+func newPodWatch(limit time.Duration) *podWatch {
+	return &podWatch{start: time.Now(), forSignal: min(holdForSignal, limit/3), heartbeats: map[string]heartbeat{}}
 }
 
 type heartbeat struct {
@@ -83,9 +84,9 @@ type heartbeat struct {
 // dependents returns the names of the pods to wait for, and of the pods that could lose outcomes
 // after their wait limit has passed.
 func (w *podWatch) dependents(sessions []core.Session, voters int, forBusy time.Duration) (waiting, overdue []string) {
-	forIdle := holdForSignal
+	forIdle := w.forSignal
 	if voters == 1 { // every ordinary restart of a sole voter gets here, and must stay quick
-		forIdle, forBusy = 0, holdForSignal
+		forIdle, forBusy = 0, w.forSignal
 	}
 	waited := time.Since(w.start)
 	for i := range sessions {

@@ -86,7 +86,7 @@ func TestIdlePodIsNamedWhenTheQuorumEnds(t *testing.T) {
 		}
 		defer store.Close()
 		sessions, err := store.Sessions(t.Context())
-		pods := podWatch{start: time.Now().Add(-holdForSignal), heartbeats: map[string]heartbeat{}}
+		pods := podWatch{start: time.Now().Add(-holdForSignal), forSignal: holdForSignal, heartbeats: map[string]heartbeat{}}
 		if waiting, overdue := pods.dependents(sessions, 3, holdForRuns); err != nil || len(waiting) != 0 || len(overdue) != len(f.pods) {
 			t.Errorf("the member waits for %q and warns about %q (%v), want a warning about all pods", waiting, overdue, err)
 		}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/backend/internal/table"
@@ -131,7 +132,8 @@ func (s *Store) Addr() string {
 //
 // If the cluster would lose its quorum without this member, Close first waits for the other pods to
 // stop. It waits for as long as any pod is draining (finishing its runs before shutdown). If no pod
-// is draining, it waits at most 20 seconds.
+// is draining, it waits at most 20 seconds. After Run, Close stops waiting in time to keep the bound
+// that Run documents.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	if s.closed {
@@ -155,6 +157,15 @@ func (s *Store) Close() error {
 		return fmt.Errorf("close raft: %w", err)
 	}
 	return nil
+}
+
+// LimitClose limits how long Close waits for other pods and tries to leave the cluster.
+// [core.Scheduler.Run] calls it with the time that is left of the shutdown, so only a type that wraps
+// a Store needs to call it.
+func (s *Store) LimitClose(limit time.Duration) {
+	if s.node != nil {
+		s.node.closeLimit.Store(&limit)
+	}
 }
 
 // beginCall registers a call, or returns ErrClosed after Close. The returned context ends when ctx

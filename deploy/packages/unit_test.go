@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
 // unitSetting returns all values of a setting in the packaged systemd unit.
@@ -50,5 +53,14 @@ func TestUnitHasAWritableArchive(t *testing.T) {
 	}
 	if slices.Contains(unitSetting(t, "ProtectSystem"), "strict") {
 		t.Error("the sandbox makes /var read-only")
+	}
+}
+
+func TestUnitWaitsForTheWholeShutdown(t *testing.T) {
+	t.Parallel()
+	const defaultDrain = 30 * time.Second
+	timeout, err := time.ParseDuration(strings.Join(unitSetting(t, "TimeoutStopSec"), ""))
+	if needed := defaultDrain + shutdown.Overhead; err != nil || timeout <= needed {
+		t.Errorf("TimeoutStopSec is %v (%v), but a pod can need %v", timeout, err, needed)
 	}
 }

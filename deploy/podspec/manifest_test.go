@@ -24,6 +24,8 @@ type object struct {
 type podSpec struct {
 	Containers []container
 	Volumes    []volume
+
+	TerminationGracePeriodSeconds int
 }
 
 type container struct {

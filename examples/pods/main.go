@@ -49,7 +49,7 @@ func run(ctx context.Context, address string) error {
 		return err
 	}
 	defer store.Close()
-	s, err := core.New(store, &core.Options{Concurrency: 32, Drain: 25 * time.Second})
+	s, err := core.New(store, &core.Options{Concurrency: 32, Drain: 15 * time.Second})
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 // Service is an example of a web service that sends emails, reminders and daily digests. Any number
-// of copies can share one Redis server. See README.md for its routes.
+// of copies can share one Redis server or form a Raft cluster. See README.md for its routes.
 //
-//	REDIS_URL=redis://localhost:6379/0 go run ./examples/service
+//	BELFRY_BACKEND=redis://localhost:6379/0 go run ./examples/service
 package main
 
 import (
@@ -12,16 +12,19 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 	_ "time/tzdata" // for the users' time zones in a container image without a zone database
 
+	"github.com/belfry-io/belfry/backend/raft"
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 )
 
-// drain is the time limit for a graceful shutdown. Kubernetes allows 30 seconds by default.
-const drain = 25 * time.Second
+// drain is how long handlers and HTTP requests have to finish at shutdown. belfry needs at most ten
+// seconds more, so the service exits within 25 seconds. Kubernetes allows 30 by default.
+const drain = 15 * time.Second
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -34,11 +37,11 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	address := os.Getenv("REDIS_URL")
+	address := cmp.Or(os.Getenv("BELFRY_BACKEND"), os.Getenv("REDIS_URL"))
 	if address == "" {
-		return errors.New("REDIS_URL is not set; set REDIS_URL=redis://localhost:6379/0")
+		return errors.New("BELFRY_BACKEND is not set; set BELFRY_BACKEND=redis://localhost:6379/0")
 	}
-	store, err := redis.Open(ctx, address)
+	store, err := open(ctx, address)
 	if err != nil {
 		return err
 	}
@@ -65,6 +68,14 @@ func run(ctx context.Context) error {
 		Handler:           svc.routes(),
 		ReadHeaderTimeout: 10 * time.Second,
 	})
+}
+
+// open connects to Redis, or starts a Raft member. Keep only the backend that you use.
+func open(ctx context.Context, address string) (core.Store, error) {
+	if strings.HasPrefix(address, "raft://") {
+		return raft.Open(ctx, address)
+	}
+	return redis.Open(ctx, address)
 }
 
 // serve runs the scheduler and the HTTP server until ctx is done or either of them fails. It returns

@@ -58,6 +58,7 @@ func rules() []rule {
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
 		readonly  = "internal/base/readonly"
+		shutdown  = "internal/base/shutdown"
 		verified  = "internal/base/lastverified"
 		termtext  = "internal/termtext"
 		textfile  = "internal/base/textfile"
@@ -69,7 +70,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -83,6 +84,7 @@ func rules() []rule {
 		{dir: notifykey},
 		{dir: "internal/base/prunetext"},
 		{dir: readonly},
+		{dir: shutdown},
 		{dir: verified},
 		{dir: timetext},
 		{dir: topic},
@@ -169,7 +171,7 @@ func rules() []rule {
 		{dir: "bench/figure", own: []string{"core"}},
 		{dir: "bench/report", own: []string{"bench/chart", "bench/figure"}},
 		{dir: "examples", own: []string{anything}},
-		{dir: "deploy", tests: []string{yaml}},
+		{dir: "deploy", tests: []string{yaml, shutdown}},
 
 		// Test support.
 		{dir: "core/internal/clustertest", own: []string{"core", "core/internal/clock", "backend/memory"}, harness: true},

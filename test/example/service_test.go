@@ -22,7 +22,29 @@ import (
 
 func TestServiceRunsOutsideTheCheckout(t *testing.T) {
 	redis := proctest.StartRedis(t, "--maxmemory-policy", "noeviction")
-	texts := make(chan string, 100)
+	provider, texts := startProvider(t)
+	service := startService(t, build(t), "REDIS_URL="+redis.URL(""), "MAIL_URL="+provider)
+	addr := service.addr
+
+	tomorrow := time.Now().Add(24 * time.Hour).Format(time.RFC3339)
+	call(t, "POST", addr+"/reminders/42", fmt.Sprintf(`{"to":"ann","text":"Dentist","at":%q}`, tomorrow))
+	call(t, "PATCH", addr+"/reminders/42", fmt.Sprintf(`{"at":%q}`, time.Now().Add(time.Second).Format(time.RFC3339)))
+	call(t, "POST", addr+"/emails", `{"to":"ann","text":"Welcome"}`)
+	got := []string{waitfor.Value(t, "the first message arrives", texts), waitfor.Value(t, "the second message arrives", texts)}
+
+	service.End(syscall.SIGTERM)
+	if state := service.cmd.ProcessState; !state.Success() {
+		t.Errorf("after SIGTERM: %v", state)
+	}
+	if slices.Sort(got); !slices.Equal(got, []string{"Dentist", "Welcome"}) || len(texts) > 0 {
+		t.Errorf("the provider received %q and %d more messages", got, len(texts))
+	}
+}
+
+// startProvider starts a mail provider, and returns its URL and the texts that it receives.
+func startProvider(t *testing.T) (string, <-chan string) {
+	t.Helper()
+	texts := make(chan string, 200)
 	provider := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var m struct {
 			Text string `json:"text"`
@@ -32,37 +54,47 @@ func TestServiceRunsOutsideTheCheckout(t *testing.T) {
 		}
 		texts <- m.Text
 	}))
-	defer provider.Close()
-
-	addr := proctest.QuietAddr(t)
-	cmd := exec.CommandContext(t.Context(), build(t))
-	cmd.Env = []string{"REDIS_URL=" + redis.URL(""), "MAIL_URL=" + provider.URL, "HTTP_ADDR=" + addr}
-	cmd.Stderr = t.Output()
-	service := proctest.NewProcess(t, "service")
-	if err := service.Begin(cmd); err != nil {
-		t.Fatal(err)
-	}
-	defer service.Kill()
-	waitForListener(t, addr, &service)
-
-	tomorrow := time.Now().Add(24 * time.Hour).Format(time.RFC3339)
-	call(t, "POST", addr+"/reminders/42", fmt.Sprintf(`{"to":"ann","text":"Dentist","at":%q}`, tomorrow))
-	call(t, "PATCH", addr+"/reminders/42", fmt.Sprintf(`{"at":%q}`, time.Now().Add(time.Second).Format(time.RFC3339)))
-	call(t, "POST", addr+"/emails", `{"to":"ann","text":"Welcome"}`)
-	got := []string{waitfor.Value(t, "the first message arrives", texts), waitfor.Value(t, "the second message arrives", texts)}
-
-	service.End(syscall.SIGTERM)
-	if !cmd.ProcessState.Success() {
-		t.Errorf("after SIGTERM: %v", cmd.ProcessState)
-	}
-	if slices.Sort(got); !slices.Equal(got, []string{"Dentist", "Welcome"}) || len(texts) > 0 {
-		t.Errorf("the provider received %q and %d more messages", got, len(texts))
-	}
+	t.Cleanup(provider.Close)
+	return provider.URL, texts
 }
 
-// build copies the example into a new module and returns the path of its binary. The build uses only
-// the module cache.
-func build(t *testing.T) string {
+// A service is a process of the example.
+type service struct {
+	proctest.Process
+
+	cmd  *exec.Cmd
+	addr string
+	log  string // the path of its standard error
+}
+
+func startService(t *testing.T, bin string, env ...string) *service {
+	t.Helper()
+	s := &service{
+		Process: proctest.NewProcess(t, "service"), cmd: exec.CommandContext(t.Context(), bin),
+		addr: proctest.QuietAddr(t), log: filepath.Join(t.TempDir(), "log"),
+	}
+	log, err := os.Create(s.log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	s.cmd.Env = append(slices.Clone(env), "HTTP_ADDR="+s.addr)
+	s.cmd.Stderr = log
+	if err := s.Begin(s.cmd); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if s.Kill(); t.Failed() {
+			t.Log(proctest.Tail(s.log))
+		}
+	})
+	waitForListener(t, s.addr, &s.Process)
+	return s
+}
+
+// build copies the example and the extra files into a new module, and returns the path of its binary.
+// The build uses only the module cache.
+func build(t *testing.T, extra ...string) string {
 	t.Helper()
 	checkout, err := filepath.Abs("../..")
 	if err != nil {
@@ -71,6 +103,15 @@ func build(t *testing.T) string {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join(checkout, "examples", "service"))); err != nil {
 		t.Fatal(err)
+	}
+	for _, name := range extra {
+		text, err := os.ReadFile(name)
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, filepath.Base(name)), text, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
 	const belfry = "github.com/belfry-io/belfry"
 	for _, args := range [][]string{

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 )
 
 // NewLogger returns a logger for the values of --log-level and --log-format. Call
@@ -33,6 +34,9 @@ func (env *Env) UseNonBlockingLog() {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // without this, a write to a closed pipe terminates the process
 	}
 }
+
+// FlushLogBy sets the time at which Close stops waiting for a stalled reader of the non-blocking log.
+func (env *Env) FlushLogBy(deadline time.Time) { env.log.flushBy = deadline }
 
 // reportDroppedLines arranges for log to record a warning after lines were dropped.
 func (env *Env) reportDroppedLines(log *slog.Logger) *slog.Logger {

@@ -28,6 +28,8 @@ type logWriter struct {
 	dropped   int
 	onDropped func(dropped int) // called when the reader has caught up after lines were dropped
 	reporting sync.WaitGroup
+
+	flushBy time.Time // shortens the wait of close, unless it is zero
 }
 
 // A logBatch holds lines that are passed to the underlying writer in one call.
@@ -120,7 +122,11 @@ func (w *logWriter) close() {
 	if w == nil {
 		return
 	}
-	if batch, _ := w.add(nil); batch.wait(logFlushTimeout) {
+	limit := logFlushTimeout
+	if !w.flushBy.IsZero() {
+		limit = max(logWriteTimeout, min(limit, time.Until(w.flushBy)))
+	}
+	if batch, _ := w.add(nil); batch.wait(limit) {
 		w.reporting.Wait()
 	}
 	close(w.closed)

@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/traceexport"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/internal/base/shutdown"
 	"github.com/belfry-io/belfry/notify"
 )
 
@@ -34,7 +35,8 @@ new session. However, a cordon applies to all pods with the same name.
 On SIGTERM, SIGINT or SIGHUP, the pod drains. The pod keeps claiming runs for up to three seconds
 while the other pods take over its jobs, and waits up to --drain for its running handlers. The exit
 code is normally 0. It is 1 if the pod had to cancel a handler or could not store the last outcomes.
-A second SIGTERM or SIGINT stops the pod immediately.
+The whole shutdown takes at most 10 seconds longer than --drain. A second SIGTERM or SIGINT stops
+the pod immediately.
 
 A pod provides the exec, http and log handlers, and also the record handler with --evidence. Anyone
 who can write to the backend can run programs on the pods through exec. Use --no-exec to disable
@@ -108,7 +110,10 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 		}
 	}
 	log := plan.options.Logger
-	defer plan.web.Close()
+	exports := []export{{"HTTP server", plan.web.Close}}
+	deadlines := shutdown.Watch(c.Context, plan.options.Drain)
+	finishExports := sync.OnceFunc(func() { closeExports(new(deadlines()), log, exports...) })
+	defer finishExports()
 	if err := plan.checkFiles(c.Context, env); err != nil {
 		return err
 	}
@@ -123,8 +128,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	}
 	plan.options.OnEvent = plan.web.WithMetrics(plan.options.OnEvent, log)
 	plan.attachArchive()
-	flushTraces := traceexport.Start(c.Context, env, &plan.options)
-	defer flushTraces()
+	exports = append(exports, export{"traces", traceexport.Start(c.Context, env, &plan.options)})
 	s, err := core.New(store, &plan.options)
 	if err != nil {
 		return errors.Join(err, store.Close())
@@ -136,17 +140,15 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	}
 	log.Info("pod starting", slog.String("pod", plan.options.Name), slog.String("backend", backend.Redact(plan.url)),
 		slog.Any("handlers", plan.handlers), slog.Any("queues", plan.options.Queues))
-	stopDrainLog := context.AfterFunc(c.Context, func() {
-		log.Info("draining: handing jobs over and waiting for running handlers; a second signal stops the pod immediately",
-			slog.String("pod", plan.options.Name), slog.Duration("drain", plan.options.Drain))
-	})
-	closeArchive := plan.startArchive(c.Context, env, s, store)
+	stopDrainLog := logDrain(c.Context, log, plan.options.Name, plan.options.Drain)
+	exports = append(exports, export{"archive", plan.startArchive(c.Context, env, s, store)})
 	plan.web.StartForPod(s, store, log)
 	err = plan.serve(c.Context, s)
-	closeArchive()
+	finishExports()
 	stopDrainLog()
-	plan.web.Close()
 	log.Info("pod stopped", slog.String("pod", plan.options.Name))
+	deadlines().LimitClose(store)
+	env.FlushLogBy(deadlines().Log)
 	return errors.Join(err, writer.Close(), store.Close())
 }
 

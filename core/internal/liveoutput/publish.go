@@ -49,27 +49,27 @@ type Config struct {
 
 // A Publisher periodically writes the output of a pod's runs to the store.
 type Publisher struct {
+	ctx       context.Context //nolint:containedctx // outlasts the duties, because Close must know the result of every write
 	config    Config
 	published map[Source]*publishedOutput
 }
 
-// New returns the publisher of a pod.
-func New(config Config) *Publisher {
-	return &Publisher{config: config, published: map[Source]*publishedOutput{}}
+// New returns the publisher of a pod. Its writes end with ctx.
+func New(ctx context.Context, config Config) *Publisher {
+	return &Publisher{ctx: ctx, config: config, published: map[Source]*publishedOutput{}}
 }
 
 // Duties returns the publisher's periodic work.
 func (p *Publisher) Duties() []duty.Duty {
-	publish := func(ctx context.Context) time.Duration {
-		runs, pods := p.config.Sources()
-		p.publish(ctx, runs, pods)
+	publish := func(context.Context) time.Duration {
+		p.publish(p.config.Sources())
 		return duty.AfterInterval
 	}
 	return []duty.Duty{{On: duty.EveryPod, Interval: outputInterval, Run: publish}, {On: duty.EveryPod, Interval: outputSweepInterval, Run: p.sweep}}
 }
 
 // Close deletes the pod's records, after the duties have stopped.
-func (p *Publisher) Close(ctx context.Context) { p.publish(ctx, nil, 1) }
+func (p *Publisher) Close() { p.publish(nil, 1) }
 
 // A publishedOutput tracks the store record that holds one run's output.
 type publishedOutput struct {
@@ -80,7 +80,7 @@ type publishedOutput struct {
 
 // publish writes the new output of runs and deletes the output records of all other runs of this
 // pod.
-func (p *Publisher) publish(ctx context.Context, runs []Source, pods int) {
+func (p *Publisher) publish(runs []Source, pods int) {
 	var ops []storetype.Op
 	var owners []Source
 	active := make(map[Source]bool, len(runs))
@@ -129,14 +129,14 @@ func (p *Publisher) publish(ctx context.Context, runs []Source, pods int) {
 	}
 
 	if len(ops) > 0 {
-		p.send(ctx, ops, owners, wrote)
+		p.send(ops, owners, wrote)
 	}
 }
 
 // send applies ops to the store and records which of them succeeded. For each operation, owners
 // holds the run, and wrote holds the total number of bytes that the run had written.
-func (p *Publisher) send(ctx context.Context, ops []storetype.Op, owners []Source, wrote []int64) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second) // Close must know of every record
+func (p *Publisher) send(ops []storetype.Op, owners []Source, wrote []int64) {
+	ctx, cancel := context.WithTimeout(p.ctx, time.Second)
 	defer cancel()
 	applied, err := p.config.Client.Store.Apply(ctx, ops)
 	if err != nil {

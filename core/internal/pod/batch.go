@@ -105,7 +105,7 @@ func (pod *Pod) sendBatch(b *batch) {
 		job.change.op = &b.ops[i]
 	}
 	pod.loop.Go(func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pod.opts.commitTimeout())
+		ctx, cancel := context.WithTimeout(ctx, pod.opts.commitTimeout())
 		defer cancel()
 		b.sent = pod.clock.Now().Mono
 		b.applied, b.err = pod.client.Store.Apply(ctx, b.ops)

@@ -10,32 +10,42 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/runner"
+	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
 // drain shuts the pod down gracefully. It announces a handoff time to the other pods and keeps
 // claiming until that time. It then waits until all handlers have returned and their outcomes are
 // stored. Handlers that exceed the drain timeout are cancelled, and their runs are recovered as if
 // the pod had died.
-func (pod *Pod) drain() error {
+func (pod *Pod) drain(deadlines *shutdown.Deadlines) error {
 	pod.loop.Call(func(now clock.Reading) {
 		pod.reportOrderedTasks(now)
 		pod.session.drain.at = pod.handoffTime(now.Store)
 		pod.session.drain.mono = now.Mono + (pod.session.drain.at - now.Store).Duration()
 	})
 
-	done := func(now clock.Reading) bool { return pod.session.drain.passed(now) && pod.idle() }
-	if err := pod.waitFor(max(pod.opts.Drain, 0), done); err == nil || errors.Is(err, errs.ErrClosed) {
+	stored := func(now clock.Reading) bool { return pod.session.drain.passed(now) && pod.allStored() }
+	idle := func(now clock.Reading) bool { return stored(now) && pod.runner.Idle() }
+	if err := pod.waitFor(deadlines.Handlers, idle); err == nil || errors.Is(err, errs.ErrClosed) {
 		return err
 	}
+
 	cancelled := pod.stopAll(errs.ErrDrained)
-	err := pod.waitFor(runner.AbandonAfter+3*time.Second, done)
+	err := pod.waitFor(deadlines.Outcomes, func(now clock.Reading) bool { return stored(now) && pod.runner.OnlyStuck() })
 	switch {
-	case cancelled > 0 && !errors.Is(err, errs.ErrClosed):
+	case cancelled+pod.runner.Stuck().Handlers > 0 && !errors.Is(err, errs.ErrClosed):
 		return errs.ErrDrained
 	case errors.Is(err, errBusy):
 		return fmt.Errorf("the pod is stopping, but the store did not confirm that it saved the last run outcomes: %w", errs.ErrUncertain)
 	}
 	return err
+}
+
+// abandonRuns cancels all runs after the store was closed, and waits briefly for their handlers.
+func (pod *Pod) abandonRuns(deadlines *shutdown.Deadlines) {
+	pod.stopAll(errs.ErrSessionLost)
+	limit := min(runner.AbandonAfter, time.Until(deadlines.Outcomes))
+	_ = pod.waitFor(time.Now().Add(limit), func(clock.Reading) bool { return pod.runner.Idle() })
 }
 
 // handoffTime returns the time at which the pod stops claiming if it starts to drain at now. This
@@ -66,13 +76,13 @@ func (pod *Pod) stopAll(cause error) (cancelled int) {
 	return cancelled
 }
 
-// errBusy is returned by waitFor when its time limit expires.
+// errBusy is returned by waitFor when its deadline has passed.
 var errBusy = errors.New("timed out while work was still in progress")
 
-// waitFor polls done on the event loop until it returns true. It returns errBusy if limit expires
-// first, and errs.ErrClosed if the store is closed.
-func (pod *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error {
-	deadline := time.After(limit)
+// waitFor polls done on the event loop until it returns true. It returns errBusy if the deadline
+// passes first, and errs.ErrClosed if the store is closed.
+func (pod *Pod) waitFor(deadline time.Time, done func(clock.Reading) bool) error {
+	expired := time.After(time.Until(deadline))
 	for {
 		finished := false
 		pod.loop.Call(func(now clock.Reading) { finished = done(now) })
@@ -80,7 +90,7 @@ func (pod *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) erro
 			return nil
 		}
 		select {
-		case <-deadline:
+		case <-expired:
 			return errBusy
 		case err := <-pod.fatal:
 			return err
@@ -89,9 +99,9 @@ func (pod *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) erro
 	}
 }
 
-// idle reports whether the pod has no runs and no pending writes.
-func (pod *Pod) idle() bool {
-	if len(pod.runs) > 0 || pod.commits.inFlight > 0 || !pod.runner.Idle() {
+// allStored reports whether the pod has no runs and no pending writes.
+func (pod *Pod) allStored() bool {
+	if len(pod.runs) > 0 || pod.commits.inFlight > 0 {
 		return false
 	}
 	for _, job := range pod.jobs {

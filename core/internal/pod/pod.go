@@ -26,6 +26,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/slots"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
 // A Pod claims and runs jobs. A single goroutine, the event loop, owns the jobs that the pod holds. Other
@@ -92,7 +93,7 @@ func (pod *Pod) Run(ctx context.Context) error {
 		}
 	})
 	stopFinder := start(base, func(ctx context.Context) { pod.finder.Run(ctx, pod.feed) })
-	output := liveoutput.New(liveoutput.Config{Client: pod.client, Stripes: len(pod.finder.Stripes), Timeout: pod.opts.SessionTTL, Sources: pod.outputSources})
+	output := liveoutput.New(base, liveoutput.Config{Client: pod.client, Stripes: len(pod.finder.Stripes), Timeout: pod.opts.SessionTTL, Sources: pod.outputSources})
 	duties := duty.NewRunner(base, pod.status.Duty)
 	duties.Start(
 		duty.Duty{On: duty.EveryPod, Interval: records.MaintenancePoll, AtStart: true, Wake: pod.filter.Outdated(), Run: pod.followControl},
@@ -103,17 +104,20 @@ func (pod *Pod) Run(ctx context.Context) error {
 	var err error
 	select {
 	case <-ctx.Done():
-		err = pod.drain()
 	case err = <-pod.fatal:
 	}
-	if errors.Is(err, errs.ErrClosed) { // handlers that ignore their cancellation are abandoned
-		pod.stopAll(errs.ErrSessionLost)
-		_ = pod.waitFor(runner.AbandonAfter, func(clock.Reading) bool { return pod.runner.Idle() })
+	deadlines := shutdown.From(time.Now(), pod.opts.Drain)
+	defer time.AfterFunc(time.Until(deadlines.Pod), cancelBase).Stop() // no store call outlasts base
+	if err == nil {
+		err = pod.drain(&deadlines)
+	}
+	if errors.Is(err, errs.ErrClosed) {
+		pod.abandonRuns(&deadlines)
 	}
 
 	stopFinder()
 	duties.Stop()
-	output.Close(base)
+	output.Close()
 	stopSessions()
 	// Cancel the contexts of locks before another pod can acquire them.
 	pod.loop.Call(func(clock.Reading) { pod.session.end(errs.ErrSessionLost) })

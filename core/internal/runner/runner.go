@@ -161,6 +161,9 @@ func (r *Runner) Load(now clock.Reading) (stalled, cpuBound bool) {
 // Idle reports whether the last results of all calls have been taken.
 func (r *Runner) Idle() bool { return r.busy == 0 }
 
+// OnlyStuck is like Idle, but ignores the handlers that the runner has abandoned.
+func (r *Runner) OnlyStuck() bool { return r.busy <= r.Stuck().Handlers }
+
 // Wait returns how long the event loop may sleep before it calls Advance again.
 func (r *Runner) Wait() time.Duration {
 	if r.working > r.config.Workers.Total { // runs may be waiting for a worker

@@ -18,7 +18,7 @@ spec:
         app: "belfry"
     spec:
       # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain for running
-      # jobs and then needs a few more seconds to exit.
+      # jobs, and exits at most 10 seconds later.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       enableServiceLinks: false # service links would add environment variables that start with BELFRY_

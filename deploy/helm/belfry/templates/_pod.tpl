@@ -13,7 +13,7 @@ metadata:
   {{- end }}
 spec:
   # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain for running
-  # jobs and then needs a few more seconds to exit.
+  # jobs, and exits at most 10 seconds later.
   terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
   automountServiceAccountToken: false
   enableServiceLinks: false # service links would add environment variables that start with BELFRY_

@@ -22,7 +22,7 @@ spec:
         example.com/owner: platform
     spec:
       # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain for running
-      # jobs and then needs a few more seconds to exit.
+      # jobs, and exits at most 10 seconds later.
       terminationGracePeriodSeconds: 150
       automountServiceAccountToken: false
       enableServiceLinks: false # service links would add environment variables that start with BELFRY_

@@ -1,0 +1,58 @@
+package podcmd
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/belfry-io/belfry/internal/base/shutdown"
+)
+
+// An export is a part of the command that has work left when the pod has stopped.
+type export struct {
+	name  string
+	close func()
+}
+
+// closeExports closes all exports at once, so that one that hangs takes no time from the others. It
+// abandons those that miss the deadline, because the process is about to exit.
+func closeExports(deadlines *shutdown.Deadlines, log *slog.Logger, exports ...export) {
+	closed := make([]chan struct{}, len(exports))
+	for i, e := range exports {
+		closed[i] = make(chan struct{})
+		go func() {
+			defer close(closed[i])
+			e.close()
+		}()
+	}
+
+	ctx, cancel := context.WithDeadline(context.Background(), deadlines.Exports)
+	defer cancel()
+	for i, e := range exports {
+		select {
+		case <-closed[i]:
+		case <-ctx.Done():
+		}
+		if !isClosed(closed[i]) {
+			log.Warn("the time for the shutdown has run out, so the last data may be missing; raise --drain to allow more", slog.String("closing", e.name))
+		}
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// logDrain logs the start of the shutdown when ctx ends, unless stop is called first.
+func logDrain(ctx context.Context, log *slog.Logger, pod string, drain time.Duration) (stop func() bool) {
+	drain = max(drain, 0)
+	return context.AfterFunc(ctx, func() {
+		log.Info("draining: handing jobs over and waiting for running handlers; a second signal stops the pod immediately",
+			slog.String("pod", pod), slog.Duration("drain", drain), slog.Duration("exits_within", drain+shutdown.Overhead))
+	})
+}

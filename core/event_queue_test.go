@@ -1,0 +1,33 @@
+package core
+
+import (
+	"runtime"
+	"testing"
+	"time"
+)
+
+func TestEventQueueLimitsItsMemoryForFailuresToo(t *testing.T) {
+	heap := func() int {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc) //nolint:gosec // far below the maximum
+	}
+	const events = 300_000
+	q := eventQueue{now: time.Now}
+	before := heap()
+	for range events {
+		q.push(&Event{Kind: EventRetry})
+	}
+	if used := heap() - before; used > maxQueuedBytes*5/4 {
+		t.Errorf("the queue uses %d bytes", used)
+	}
+
+	report, kept := q.pop(), 0
+	for q.pop() != nil {
+		kept++
+	}
+	if report.Kind != EventDropped || report.Count+kept != events || q.bytes != 0 {
+		t.Errorf("the first event is %v with a count of %d, %d events follow, and %d bytes remain", report.Kind, report.Count, kept, q.bytes)
+	}
+}

@@ -1,0 +1,45 @@
+package podspec
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/belfry-io/belfry/internal/base/shutdown"
+)
+
+func TestGracePeriodCoversTheShutdown(t *testing.T) {
+	t.Parallel()
+	for _, dir := range []string{"raft", "store", "testdata/raft-options", "testdata/redis-options"} {
+		workloads := 0
+		for _, o := range readObjects(t, filepath.Join("..", "kubernetes", dir)) {
+			spec := &o.Spec.Template.Spec
+			if len(spec.Containers) == 0 {
+				continue
+			}
+			workloads++
+			grace := time.Duration(spec.TerminationGracePeriodSeconds) * time.Second
+			if needed := drainOf(t, spec.Containers[0].Args) + shutdown.Overhead; grace <= needed {
+				t.Errorf("%s: the grace period is %v, but a pod can need %v", dir, grace, needed)
+			}
+		}
+		if workloads == 0 {
+			t.Errorf("%s has no workload", dir)
+		}
+	}
+}
+
+func drainOf(t *testing.T, args []string) time.Duration {
+	t.Helper()
+	for _, arg := range args {
+		if text, ok := strings.CutPrefix(arg, "--drain="); ok {
+			drain, err := time.ParseDuration(text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return drain
+		}
+	}
+	return 30 * time.Second
+}
