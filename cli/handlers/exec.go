@@ -161,8 +161,8 @@ func (e *Exec) runProgram(ctx context.Context, run core.Run, p *ExecPayload, sec
 	_ = clean.Close() // writes to a run's output never fail
 	switch {
 	case err == nil:
-		if text := out.String(); text != "" { // log the output, much as cron mails it; the pod itself logs failures
-			run.Logger().InfoContext(ctx, "program succeeded", slog.String("output", text))
+		if text := out.String(); text != "" { // the pod itself logs the output of a failure
+			run.Logger().DebugContext(ctx, "program succeeded", slog.String("output", text))
 		}
 		return nil
 	case errors.Is(err, errStopped):
