@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -29,6 +30,9 @@ func TestNormalize(t *testing.T) {
 		"job add x --every 5s":               "job add --every 5s -- x",
 		"job add --every 5s x":               "job add --every 5s -- x",
 		"job add --every=5s x":               "job add --every=5s -- x",
+		"job add x --every 1d --timeout=1w":  "job add --every 24h --timeout 168h -- x",
+		"--wait 1d job get 1d":               "job get --wait 24h -- 1d",
+		"job add x --handler 1d":             "job add --handler 1d -- x",
 		"job add x -every 5s":                "job add -every 5s -- x",
 		"job add x --every 5s -- ls --every": "job add --every 5s -- x ls --every",
 		"job add x --keep -1 --replace":      "job add --keep -1 --replace -- x",
@@ -89,17 +93,18 @@ func TestNormalizeRejects(t *testing.T) {
 	}
 }
 
-// FuzzNormalize checks that Normalize neither adds nor drops arguments, apart from help requests
-// and flags before the command name.
+// FuzzNormalize checks that Normalize neither adds nor drops arguments, apart from help requests,
+// flags before the command name, and durations in days or weeks.
 func FuzzNormalize(f *testing.F) {
 	for _, line := range []string{"job add x --every 5s", "--backend a job get -- x --b", "help", "-o=json runs a", "job add - -- -- -"} {
 		f.Add(line)
 	}
 	commands := commandsForTest()
+	hasDays := regexp.MustCompile(`[\d.][dw]`)
 	f.Fuzz(func(t *testing.T, line string) {
 		args := strings.Split(line, " ")
 		got, err := cmdline.Normalize(commands, args)
-		if err != nil {
+		if err != nil || hasDays.MatchString(line) {
 			return
 		}
 		for _, a := range got.Args {
@@ -124,7 +129,8 @@ func TestBadValuesNameTheFlagAndTheRemedy(t *testing.T) {
 	for line, want := range map[string][]string{
 		"job add x --every five":         {`--every: "five" is not a duration; use a value such as 30s, 1h30m or 250ms`},
 		"job add x --every=5":            {`--every: "5" is not a duration; use a value such as 30s, 1h30m or 250ms; for seconds, write 5s`},
-		"job add x --timeout 7d":         {`--timeout: "7d" is not a duration; use a value such as 30s, 1h30m or 250ms; for 7d, write 168h`},
+		"job add x --every 1M":           {`--every: "1M" is not a duration`},
+		"job add x --timeout 7d3":        {`--timeout: "7d3" is not a duration; use a value such as 30s, 1h30m or 250ms`},
 		"job add x --keep many":          {`--keep: "many" is not a whole number; use a value such as 3`},
 		"job add x --revision -1":        {`--revision: "-1" is not a non-negative whole number; use a value such as 3`},
 		"job add x --retry-jitter half":  {`--retry-jitter: "half" is not a number; use a value such as 0.5`},

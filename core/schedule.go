@@ -92,6 +92,7 @@ func Manual() Schedule { return Schedule{schedule.Manual()} }
 // ParseSchedule parses a schedule in one of these formats:
 //
 //	every 5s
+//	every 1d
 //	every 1h from 2026-01-02T03:04:05Z
 //	every 5m after completion
 //	cron 0 9 * * MON-FRI Asia/Seoul
@@ -100,9 +101,10 @@ func Manual() Schedule { return Schedule{schedule.Manual()} }
 //	at 2026-12-24 18:00 Europe/Paris
 //	manual
 //
-// Semicolons separate the parts of a [Union]. A cron expression or a local time must be followed by
-// a time zone. A cron expression may contain the hash placeholder H (see [Schedule.For]). If the
-// text is invalid, the error is a [*FieldError].
+// An interval has the units of [time.ParseDuration], "d" (24 hours) or "w" (7 days). Semicolons
+// separate the parts of a [Union]. A cron expression or a local time must be followed by a time
+// zone. A cron expression may contain the hash placeholder H (see [Schedule.For]). If the text is
+// invalid, the error is a [*FieldError].
 func ParseSchedule(text string) (Schedule, error) {
 	s, err := schedule.Parse(text)
 	return Schedule{s}, err

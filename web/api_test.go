@@ -280,6 +280,7 @@ func TestPreview(t *testing.T) {
 			"every+5m":                        "every 5 minutes",
 			"90s":                             "every 90 seconds",
 			"H+3+*+*+*&id=backup":             "at 03:48, every day, UTC",
+			"every+1d":                        "every 24 hours, at 00:00, UTC",
 		} {
 			p := b.read("GET", "/api/v1/schedules/preview?text="+text, "")
 			if p["words"] != want || len(p["fires"].([]any)) != 10 {

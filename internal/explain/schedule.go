@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/timetext"
@@ -31,7 +30,7 @@ func ReadSchedule(text, zone string, given bool) (schedule core.Schedule, zonele
 		expr = text
 		_, own = timetext.CutZone(expr)
 	}
-	if d, err := time.ParseDuration(expr); err == nil {
+	if d, ok := timetext.ParseDuration(expr); ok {
 		return core.Every(d), false, nil
 	}
 	if len(strings.Fields(expr)) < 2 && !strings.HasPrefix(expr, "@") {

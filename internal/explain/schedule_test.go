@@ -18,6 +18,7 @@ func TestReadUnion(t *testing.T) {
 		{"every 1h; cron 0 9 * * *", "every 1h; cron 0 9 * * * Europe/Paris", true},
 		{"at 2100-01-01 12:00; every 1h", "at 2100-01-01T11:00:00Z; every 1h", true},
 		{"0 9 * * *; 0 10 * * *", "cron 0 9 * * * Europe/Paris; cron 0 10 * * * Europe/Paris", true},
+		{"1d; every 1w", "every 24h; every 168h", false},
 		{"0 9 * * * Asia/Seoul;90s", "cron 0 9 * * * Asia/Seoul; every 1m30s", false},
 	} {
 		s, zoneless, err := ReadSchedule(c.text, "Europe/Paris", false)

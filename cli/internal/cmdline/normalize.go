@@ -23,7 +23,7 @@ type Invocation struct {
 
 // Normalize reorders args into an [Invocation]. Flags may appear anywhere. Only global flags may
 // precede the command name, and they are dropped if the command does not accept them. Everything
-// after "--" is a positional argument.
+// after "--" is a positional argument. A duration in days or weeks is rewritten in hours.
 //
 // For an unknown command or flag, Normalize returns an error that suggests the closest match.
 func Normalize(commands []*cli.Command, args []string) (Invocation, error) {
@@ -150,7 +150,7 @@ func takeFlag(flags []cli.Flag, args []string) (g flagArg, used int, err error) 
 	case f == nil:
 		return g, 0, unknownFlag(flags, written, name)
 	case joined, IsBoolFlag(f):
-		return flagArg{f.Names()[0], args[:1]}, 1, nil
+		return expandDays(f, flagArg{f.Names()[0], args[:1]}), 1, nil
 	case f.Names()[0] == cmdutil.FlagEveryPod && (len(args) < 2 || !isPodChoice(args[1])): // the value is optional
 		return flagArg{f.Names()[0], []string{written + "=" + core.AllPods}}, 1, nil
 	case len(args) < 2 && name == cmdutil.FlagWait && FindFlag(flags, "follow") != nil:
@@ -158,7 +158,7 @@ func takeFlag(flags []cli.Flag, args []string) (g flagArg, used int, err error) 
 	case len(args) < 2:
 		return g, 0, cmdutil.Usagef("%s needs a value", written)
 	}
-	return flagArg{f.Names()[0], args[:2]}, 2, nil
+	return expandDays(f, flagArg{f.Names()[0], args[:2]}), 2, nil
 }
 
 // isPodChoice reports whether arg is a value for --every-pod. A job ID that contains "=" looks like

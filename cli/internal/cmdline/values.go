@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // checkValue returns an error if the flag package would fail to parse a flag's value. Unlike the
@@ -20,7 +21,7 @@ func checkValue(f cli.Flag, g flagArg) error {
 	var remedy string
 	switch f.(type) {
 	case *cli.DurationFlag:
-		_, err = time.ParseDuration(value)
+		_, err = time.ParseDuration(value) // expandDays has rewritten any days and weeks
 		remedy = "is not a duration; use a value such as 30s, 1h30m or 250ms" + unitHint(value)
 	case *cli.IntFlag:
 		_, err = strconv.ParseInt(value, 0, strconv.IntSize)
@@ -41,13 +42,24 @@ func checkValue(f cli.Flag, g flagArg) error {
 	return nil
 }
 
-// unitHint suggests a valid duration for a bare number or a number of days.
+// unitHint suggests a valid duration for a bare number.
 func unitHint(value string) string {
 	if _, err := strconv.ParseFloat(value, 64); err == nil {
 		return fmt.Sprintf("; for seconds, write %ss", value)
 	}
-	if days, err := strconv.ParseUint(strings.TrimSuffix(value, "d"), 10, 16); err == nil {
-		return fmt.Sprintf("; for %dd, write %dh", days, 24*days)
-	}
 	return ""
+}
+
+// expandDays rewrites a duration flag's value in hours if it has days or weeks, because the flag
+// package does not know those units.
+func expandDays(f cli.Flag, g flagArg) flagArg {
+	if _, isDuration := f.(*cli.DurationFlag); !isDuration || !strings.ContainsAny(g.value(), "dw") {
+		return g
+	}
+	d, ok := timetext.ParseDuration(g.value())
+	if !ok {
+		return g
+	}
+	written, _, _ := strings.Cut(g.tokens[0], "=")
+	return flagArg{g.name, []string{written, timetext.Short(d)}}
 }

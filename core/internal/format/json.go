@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
 // Version is the state format that this build reads and writes. A pod never modifies a state
@@ -41,10 +42,10 @@ type DurationText time.Duration
 // MarshalText formats the duration with [time.Duration.String].
 func (d DurationText) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
-// UnmarshalText parses the duration with [time.ParseDuration].
+// UnmarshalText parses the duration with [timetext.ParseDuration].
 func (d *DurationText) UnmarshalText(b []byte) error {
-	v, err := time.ParseDuration(string(b))
-	if err != nil {
+	v, ok := timetext.ParseDuration(string(b))
+	if !ok {
 		return &storetype.FieldError{
 			Field:   "duration",
 			Problem: fmt.Sprintf("%q is not a valid duration", b),

@@ -70,9 +70,9 @@ func parseEvery(words []string) Schedule {
 			`write "every 5m" or "every 1h from 2026-01-02T03:04:05Z"`)
 	}
 	text := strings.Join(length, " ")
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		bad := &timetext.Error{Problem: fmt.Sprintf("every: %q is not a duration", timetext.Clip(text)), Remedy: "use a duration such as 10ms, 5s, 1h30m or 24h"}
+	d, ok := timetext.ParseDuration(text)
+	if !ok {
+		bad := &timetext.Error{Problem: fmt.Sprintf("every: %q is not a duration", timetext.Clip(text)), Remedy: "use a duration such as 10ms, 5s, 1h30m or 1d"}
 		if d, ok := timetext.Duration(text); ok {
 			bad.Remedy = `write "every ` + timetext.Short(d) + `"`
 		} else {

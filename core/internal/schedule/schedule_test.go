@@ -211,7 +211,7 @@ func TestParseScheduleErr(t *testing.T) {
 		"hourly":                     `"hourly" is not a schedule type`,
 		"every":                      `"every" requires a duration`,
 		"every 5":                    `"5" is not a duration`,
-		"every 1d":                   `"1d" is not a duration; write "every 24h"`,
+		"every 1 day":                `"1 day" is not a duration; write "every 24h"`,
 		"every 5 minutes":            `"5 minutes" is not a duration; write "every 5m"`,
 		"every night at 2:00":        `is not in crontab format; write "0 2 * * *"`,
 		"every 5s to 6s":             `"5s to 6s" is not a duration`,

@@ -1,6 +1,7 @@
 package timetext
 
 import (
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -53,6 +54,33 @@ func Duration(text string) (time.Duration, bool) {
 		text = text[len(m[0]):]
 	}
 	return sum, sum > 0
+}
+
+// daysOrWeeks matches a part of a duration whose unit [time.ParseDuration] does not know.
+var daysOrWeeks = regexp.MustCompile(`[\d.]+[dw]`)
+
+// ParseDuration is like [time.ParseDuration], but also accepts the units "d" (24 hours) and "w"
+// (7 days). Unlike [Duration], it accepts a sign, and does not read "1M" as one minute.
+//
+// Earlier releases do not know these units, so store the result instead of the text.
+func ParseDuration(text string) (time.Duration, bool) {
+	if strings.ContainsAny(text, "dw") {
+		text = daysOrWeeks.ReplaceAllStringFunc(text, inHours)
+	}
+	d, err := time.ParseDuration(text)
+	return d, err == nil
+}
+
+// inHours rewrites a match of daysOrWeeks for [time.ParseDuration]. It returns a malformed or
+// excessive amount unchanged.
+func inHours(part string) string {
+	number, unit := part[:len(part)-1], part[len(part)-1:]
+	hoursPerUnit := int64(units[unit] / time.Hour)
+	d, err := time.ParseDuration(number + "h")
+	if err != nil || int64(d) > math.MaxInt64/hoursPerUnit {
+		return part
+	}
+	return time.Duration(int64(d) * hoursPerUnit).String()
 }
 
 // fromNow parses an offset from the current time, such as "+10m", "-2h", "in 10 minutes" or "2 days

@@ -123,6 +123,22 @@ func TestDuration(t *testing.T) {
 	}
 }
 
+func TestParseDuration(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"0": 0, "0d": 0, "90s": 90 * time.Second, "1d": 24 * time.Hour, "-1d12h": -36 * time.Hour, "1w1d": 192 * time.Hour,
+		"0.7d": 1008 * time.Minute, "30m1d": 1470 * time.Minute,
+	} {
+		if got, ok := ParseDuration(text); !ok || got != want {
+			t.Errorf("%q: %v, %v; want %v", text, got, ok, want)
+		}
+	}
+	for _, text := range []string{"", "d", ".d", "1", "1d5", "1dd", "1day", "1ds", "1M", "1.5.5d", "1d-1h", "200000d", "100000d100000d"} {
+		if got, ok := ParseDuration(text); ok {
+			t.Errorf("%q is %v", text, got)
+		}
+	}
+}
+
 func TestZone(t *testing.T) {
 	for name, remedy := range map[string]string{
 		"": "Asia/Seoul", "Local": "Asia/Seoul", "localtime": "Asia/Seoul", "posixrules": "Asia/Seoul",
