@@ -19,7 +19,6 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/joblinks"
 )
 
@@ -161,21 +160,6 @@ func anySet(c *cli.Context, flags []cli.Flag) bool {
 	return false
 }
 
-// unservedNow returns the reason that no live pod can run job, or "". It also returns "" if no pod
-// is alive, because jobs are often stored before the first pod starts. It ignores read errors,
-// because the job has already been stored.
-func unservedNow(ctx context.Context, s client.Client, job *core.Job) string {
-	now, err := s.Now(ctx)
-	if err != nil {
-		return ""
-	}
-	pods, err := s.Pods(ctx)
-	if err != nil || !slices.ContainsFunc(pods, func(p core.Pod) bool { return now.Sub(p.Beat) <= health.Silence }) {
-		return ""
-	}
-	return health.UnservedJob(pods, job, now).String()
-}
-
 // printDefinition reads the job back after a change and prints the result.
 func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, a *redefinition) error {
 	status, err := s.Job(ctx, a.Job)
@@ -191,7 +175,7 @@ func printDefinition(ctx context.Context, env *cmdutil.Env, c *cli.Context, s cl
 		a.Next = append(a.Next, explain.FormatFireTime(&status.Job, status.Next))
 	}
 	if !jobtext.IsIdle(&status) {
-		a.Unserved = unservedNow(ctx, s, &status.Job)
+		a.Unserved = cmdutil.NewUnservedCheck(ctx, c, s).Reason(&status.Job)
 	}
 	links := joblinks.NewChecker(s)
 	a.Missing = links.MissingDownstream(ctx, &status.Job)

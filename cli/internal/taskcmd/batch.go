@@ -51,9 +51,11 @@ func runBatch(env *cmdutil.Env, c *cli.Context, flags *core.Task) error {
 	defer report.spool.Close()
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		progress := env.NewTaskProgress("enqueued", count)
-		sender := batchSender{client: s, report: report, progress: progress.Add, failures: lineErrors{file: file.name}}
+		unserved := newUnservedWarnings(c, s)
+		sender := batchSender{client: s, report: report, progress: progress.Add, stored: unserved.add, failures: lineErrors{file: file.name}}
 		err := sender.sendFile(ctx, file, checked, count)
 		progress.Clear()
+		unserved.print(env.Stderr)
 		err = errors.Join(sender.failures.err(), err)
 		if err != nil && report.count == 0 {
 			return err
@@ -71,6 +73,7 @@ type batchSender struct {
 	client   client.Client
 	report   *batchReport
 	progress func(tasks int)
+	stored   func(context.Context, *core.Task) // is called for each task that the store has accepted
 	failures lineErrors
 	stop     error // prevents further batches
 
@@ -114,7 +117,7 @@ func (b *batchSender) flush(ctx context.Context) error {
 		results, err := b.client.EnqueueBatch(ctx, b.pending[:rpc.BatchLen(b.pending)])
 		b.stop = err
 		for i := range results {
-			b.record(&b.pending[i], b.lines[i], &results[i])
+			b.record(ctx, &b.pending[i], b.lines[i], &results[i])
 		}
 		b.progress(len(results))
 		b.pending = b.pending[len(results):]
@@ -124,9 +127,10 @@ func (b *batchSender) flush(ctx context.Context) error {
 	return nil
 }
 
-func (b *batchSender) record(task *core.Task, line int, r *core.EnqueueResult) {
+func (b *batchSender) record(ctx context.Context, task *core.Task, line int, r *core.EnqueueResult) {
 	b.report.add(line, r)
 	if r.Err == nil {
+		b.stored(ctx, task)
 		return
 	}
 	b.failures.add(line, r.Err)

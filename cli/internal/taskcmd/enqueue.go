@@ -25,7 +25,8 @@ func enqueueCommand(env *cmdutil.Env) *cli.Command {
 		ArgsUsage: "[HANDLER] [-- PROGRAM ARGUMENTS...]",
 		Description: `Give either the name of a handler, or a program for the exec handler after "--". The command prints
 the task's full ID. With --follow, it then continues like belfry task wait. By default, the task
-runs at least once.
+runs at least once. If pods are running but none serves the task's handler or queue, the command
+stores the task and prints a warning to standard error.
 
 With --id, you can safely repeat the command. It changes nothing while a task with the same handler
 and ID is stored. With --debounce, it replaces that task instead.
@@ -66,10 +67,17 @@ func runEnqueue(env *cmdutil.Env, c *cli.Context) error {
 		if err != nil {
 			return cmdutil.WithFlagNames(c, err)
 		}
-		if !c.Bool("follow") {
-			return env.Print(c, got, func(w io.Writer) { writeEnqueued(w, &got) })
+		if c.Bool("follow") {
+			writeEnqueued(env.Stderr, &got) // standard output has only the outcome
+		} else if err := env.Print(c, got, func(w io.Writer) { writeEnqueued(w, &got) }); err != nil {
+			return err
 		}
-		writeEnqueued(env.Stderr, &got) // standard output has only the outcome
+		unserved := newUnservedWarnings(c, s)
+		unserved.add(ctx, &task)
+		unserved.print(env.Stderr)
+		if !c.Bool("follow") {
+			return nil
+		}
 		return awaitOutcome(ctx, env, c, s, got.Job)
 	})
 }

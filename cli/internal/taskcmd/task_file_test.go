@@ -217,7 +217,7 @@ func TestTasksAreSentWhileTheFileIsRead(t *testing.T) {
 		``:                               {"enqueued 2000 tasks", "f changed"},
 	} {
 		c := &batchClient{in: strings.NewReader(first + "\n" + rest)}
-		sender := batchSender{client: c, report: newBatchReport(output.FormatTable), progress: func(int) {}}
+		sender := batchSender{client: c, report: newBatchReport(output.FormatTable), progress: func(int) {}, stored: func(context.Context, *core.Task) {}}
 		err := sender.sendFile(t.Context(), fileWith(t, core.Task{Handler: "mail"}), c.in, 2501)
 		if got := sender.report.totals(); got != want.totals || !strings.Contains(fmt.Sprint(err), want.err) {
 			t.Errorf("%s: got %s, %v; want %v", first, got, err, want)
