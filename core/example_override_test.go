@@ -2,8 +2,10 @@ package core_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -39,6 +41,15 @@ func ExampleScheduler_SetOverride() {
 	// Output:
 	// pods that ignore it: 0
 	// limit: 2 hold: false
+}
+
+// backOff holds a group for the time that its provider has asked for, and postpones the run.
+func backOff(ctx context.Context, s *core.Scheduler, run core.Run, group string, wait time.Duration) error {
+	_, err := s.SetOverride(ctx, core.Override{Group: group, Hold: true, Until: time.Now().Add(wait), Reason: "the provider is busy"})
+	if err != nil && !errors.Is(err, core.ErrExists) { // with ErrExists, the group is already held for longer
+		run.Logger().WarnContext(ctx, "cannot hold the group", slog.Any("error", err))
+	}
+	return core.Snooze(wait)
 }
 
 func ExampleScheduler_ChangeTasks() {

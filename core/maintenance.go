@@ -133,7 +133,7 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 		}
 		for _, old := range m.Holds {
 			if old.Queue == h.Queue && records.Shortens(h.Until, old.Until) {
-				return errLongerHold(old.Reason, old.By)
+				return errLongerHold(old.Until, old.By, old.Reason)
 			}
 		}
 		h.By = ActorOf(ctx)
@@ -142,8 +142,19 @@ func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 	})
 }
 
-func errLongerHold(reason, by string) error {
-	return fmt.Errorf("a longer hold %w (%q by %s), so nothing has changed; end it first if you want to shorten it", ErrExists, cmp.Or(reason, "no reason"), by)
+// errLongerHold describes the hold that prevents a shorter one. Each of its arguments can be zero.
+func errLongerHold(until time.Time, by, reason string) error {
+	terms := "without an end"
+	if !until.IsZero() {
+		terms = "until " + auditTimeText(clock.FromTime(until))
+	}
+	if by != "" {
+		terms += ", by " + by
+	}
+	if reason != "" {
+		terms += fmt.Sprintf(": %q", reason)
+	}
+	return fmt.Errorf("a longer hold %w (%s), so nothing has changed; end it first if you want to shorten it", ErrExists, terms)
 }
 
 // checkEndsInFuture checks an optional end time.

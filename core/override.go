@@ -84,7 +84,7 @@ func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []st
 			return "", err
 		}
 		if old, held := list.HoldOf(o.Group); held && o.Hold && records.Shortens(o.Until, old.Until) {
-			return "", errLongerHold(old.Reason, old.By)
+			return "", errLongerHold(old.Until, old.By, old.Reason)
 		}
 		settings := o.settings(now, ActorOf(ctx))
 		list.Put(settings...)

@@ -16,12 +16,25 @@ func HoldText(h *core.Hold) string {
 	if !h.Until.IsZero() {
 		text += " until " + UTC(h.Until)
 	}
-	if h.By != "" {
-		text += " (by " + h.By + ")"
-	}
-	text += ": " + h.Reason
+	text += attribution(h.By, h.Reason)
 	if h.Strict {
 		text += " (strict: it also stops notifications and the heartbeat job)"
+	}
+	return text
+}
+
+// CordonText describes a cordon in one line.
+func CordonText(c *core.Cordon) string {
+	return "pod " + c.Pod + " is cordoned" + attribution(c.By, c.Reason)
+}
+
+// attribution returns " (by ACTOR): REASON" without the parts that are empty.
+func attribution(by, reason string) (text string) {
+	if by != "" {
+		text += " (by " + by + ")"
+	}
+	if reason != "" {
+		text += ": " + reason
 	}
 	return text
 }

@@ -35,13 +35,7 @@ func OverrideText(o *core.Override) string {
 	if then := (core.Override{Limit: o.ThenLimit, Rate: o.ThenRate}); then != (core.Override{}) {
 		text += ", and then the " + OverrideSetting(&then)
 	}
-	if o.By != "" {
-		text += " (by " + o.By + ")"
-	}
-	if o.Reason != "" {
-		text += ": " + o.Reason
-	}
-	return text
+	return text + attribution(o.By, o.Reason)
 }
 
 // OverrideWarnings returns the reasons for which a stored override does not take full effect at once.

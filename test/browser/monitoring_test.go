@@ -17,7 +17,7 @@ func TestHoldFormKeepsStrictness(t *testing.T) {
 	queue := func(name string) step { return typeIn("dialog [name=queue]", name) }
 	submit := click("dialog .main")
 
-	v.do("open the form", desktop(), navigate(v.base+"#/maintenance"), see("restored (strict"), click("[data-do=hold]"), checked(true))
+	v.do("open the form", desktop(), navigate(v.base+"#/maintenance"), see("held: restored (strict"), click("[data-do=hold]"), checked(true))
 	v.do("the preset follows the queue", queue("other"), checked(false), queue(""), checked(true))
 	v.do("extend", typeIn("dialog [name=reason]", "extended"), submit, closed, see("extended (strict"))
 	v.do("weaken", click("[data-do=hold]"), click(box), typeIn("dialog [name=reason]", "checked"), checked(false), submit, closed,

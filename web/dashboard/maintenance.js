@@ -24,7 +24,7 @@ const item = (key, title, note, action) => h('li', { 'data-k': key }, h('div', h
 
 function holdRow({ queue = '', by, reason, strict }) {
 	const resume = button('Resume', 'endHold', { 'data-queue': queue, 'aria-label': `Resume ${queue || 'the fleet'}` });
-	const note = `held by ${by}: ${reason} (${strict ? `strict: it also stops ${monitoring}` : `${monitoring} continue`})`;
+	const note = `${by ? `held by ${by}` : 'held'}: ${reason} (${strict ? `strict: it also stops ${monitoring}` : `${monitoring} continue`})`;
 	return item('h' + queue, queue ? `Queue ${queue}` : 'Whole fleet', note, resume);
 }
 

@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -61,12 +62,20 @@ func bulkPause(reason string, until time.Time) *bulkChange {
 		}
 		endsEarlier := !j.Paused.Until.IsZero() && (until.IsZero() || j.Paused.Until.Before(until))
 		if endsEarlier && j.Paused.Reason != reason {
-			b.warning = fmt.Sprintf("this replaces shorter pauses, such as %q of %s until %s; if you resume such a job earlier, pause it again",
-				j.Paused.Reason, j.ID, explain.UTC(j.Paused.Until))
+			b.warning = fmt.Sprintf("this replaces shorter pauses, such as %s of %s until %s; if you resume such a job earlier, pause it again",
+				pauseName(j.Paused), j.ID, explain.UTC(j.Paused.Until))
 		}
 		return endsEarlier
 	}
 	return b
+}
+
+// pauseName identifies a pause by its reason, which can be empty.
+func pauseName(p *core.Paused) string {
+	if p.Reason == "" {
+		return "an unexplained pause"
+	}
+	return strconv.Quote(p.Reason)
 }
 
 // pauseJob pauses a job. It notes in ch the runs that will still start, and a longer pause that was kept.

@@ -57,8 +57,8 @@ func bulkResume(c *cli.Context) *bulkChange {
 		case first == nil:
 			first = j
 		case b.warning == "" && j.Paused.Reason != first.Paused.Reason:
-			b.warning = fmt.Sprintf("the pauses have different reasons, such as %q (%s) and %q (%s); select one reason with --paused-for",
-				first.Paused.Reason, first.ID, j.Paused.Reason, j.ID)
+			b.warning = fmt.Sprintf("the pauses have different reasons, such as %s (%s) and %s (%s); select one reason with --paused-for",
+				pauseName(first.Paused), first.ID, pauseName(j.Paused), j.ID)
 		}
 		return true
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -174,8 +173,8 @@ func printStatus(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client
 		for i := range m.Holds {
 			fmt.Fprintln(w, output.Cell(explain.HoldText(&m.Holds[i])))
 		}
-		for _, x := range m.Cordons {
-			fmt.Fprintln(w, output.Cell(strings.TrimSuffix(fmt.Sprintf("pod %s is cordoned (by %s): %s", x.Pod, x.By, x.Reason), ": ")))
+		for i := range m.Cordons {
+			fmt.Fprintln(w, output.Cell(explain.CordonText(&m.Cordons[i])))
 		}
 		groupHeld := slices.ContainsFunc(m.Overrides, func(o core.Override) bool { return o.Hold })
 		if len(m.Holds) > 0 {
