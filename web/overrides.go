@@ -24,7 +24,8 @@ type queueOverrideBody struct {
 	Reason string    `json:"reason,omitempty"`
 }
 
-// An overrideResponse reports why a stored override does not take full effect at once.
+// An overrideResponse reports why a stored override does not take full effect at once, and where it
+// allows more than the value that it replaces.
 type overrideResponse struct {
 	IgnoredBy []string `json:"ignored_by,omitempty"`
 	Warnings  []string `json:"warnings"`
@@ -57,6 +58,7 @@ func (q *request) overrideQueue() (any, error) {
 }
 
 func (q *request) setOverride(o *core.Override) (any, error) {
+	raised := explain.RaiseWarnings(q.Context(), q.api.s, o)
 	ignoredBy, err := q.api.s.SetOverride(q.Context(), *o)
 	if err != nil {
 		return nil, err
@@ -65,7 +67,8 @@ func (q *request) setOverride(o *core.Override) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the override is stored, but its result is unknown: %w", err)
 	}
-	return &overrideResponse{IgnoredBy: ignoredBy, Warnings: explain.OverrideWarnings(o, ignoredBy, m.Overrides)}, nil
+	warnings := append(explain.OverrideWarnings(o, ignoredBy, m.Overrides), raised...)
+	return &overrideResponse{IgnoredBy: ignoredBy, Warnings: warnings}, nil
 }
 
 func (q *request) clearGroupOverride() (any, error) {

@@ -40,6 +40,7 @@ func TestOverridesOfGroupsAndQueues(t *testing.T) {
 
 		b.want(200, "", "PUT", "queues/default/override", `{"rate": "50/1s"}`)
 		b.want(200, `"rate":"50/1s"`, "GET", "queues", "")
+		b.want(200, "allows more starts than the rate 50/1s", "PUT", "queues/default/override", `{"rate": "3001/1m"}`)
 		b.want(204, "", "DELETE", "queues/default/override", "")
 	})
 }

@@ -49,3 +49,15 @@ func TestControlATenant(t *testing.T) {
 		click(".listed [data-state=waiting]"), see("2 tasks will be cancelled"))
 	v.checkScriptErrors()
 }
+
+func TestThrottleWarnsOfALiftedQuota(t *testing.T) {
+	t.Parallel()
+	v := newVisitor(t, web.Options{})
+	task := core.Task{Handler: "work", Group: "acme", GroupRate: core.Rate{Starts: 2, Per: time.Hour}}
+	v.must(v.s.EnqueueAll(t.Context(), slices.Repeat([]core.Task{task}, 200)))
+	v.do("throttle", desktop(), navigate(v.base+"#/tasks"), click("[data-do=throttleGroup]"), typeIn("dialog [name=rate]", "1/1s"), click("dialog .main"),
+		see("The setting is stored, with a warning"), see("allows more starts (up to 3600 in 1h) than the rate 2/1h of the group's tasks"))
+	v.shot("lifted-quota")
+	v.do("close", click("dialog .main"), closed, see("Rate 1/1s"))
+	v.checkScriptErrors()
+}

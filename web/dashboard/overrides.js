@@ -17,7 +17,7 @@ function askToSet(subject, { title, verb, fields, hold }, done) {
 			until: v.until ? instant(v.until) : undefined,
 			reason: v.reason,
 		});
-		if (warnings.length > 0) ask('The setting is stored, but not fully in effect', warnings.map(text => h('p', sentence(text))), 'Close', () => {}, null, '');
+		if (warnings.length > 0) ask('The setting is stored, with a warning', warnings.map(text => h('p', sentence(text))), 'Close', () => {}, null, '');
 		else toast(`${subject.group || subject.queue} is ${hold ? 'on hold' : 'throttled'}`);
 		done?.();
 	});

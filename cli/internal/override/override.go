@@ -43,6 +43,9 @@ func Set(env *cmdutil.Env, c *cli.Context, o *core.Override) (err error) {
 		return cmdutil.Usagef("--rate allows no starts; use a value such as 100/1m, or remove a rate with the command \"clear\"")
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		reading, cancel := cmdutil.PollContext(ctx, c) // a slow read must not prevent the override
+		defer cancel()
+		raised := explain.RaiseWarnings(reading, s, o)
 		ignoredBy, err := s.SetOverride(ctx, *o)
 		if err != nil {
 			return cmdutil.WithFlagNames(c, err)
@@ -51,7 +54,7 @@ func Set(env *cmdutil.Env, c *cli.Context, o *core.Override) (err error) {
 		if err != nil {
 			return err
 		}
-		r.Warnings = explain.OverrideWarnings(o, ignoredBy, r.Overrides)
+		r.Warnings = append(explain.OverrideWarnings(o, ignoredBy, r.Overrides), raised...)
 		if warning := checkName(ctx, s, o); warning != "" {
 			r.Warnings = append(r.Warnings, warning)
 		}
