@@ -46,7 +46,9 @@ var (
 	//   - A handler's context was cancelled because another pod took over the run.
 	ErrSessionLost = errs.ErrSessionLost
 
-	// ErrTimeout is the [context.Cause] of a handler's context after [Job.Timeout] has elapsed.
+	// ErrTimeout is the [context.Cause] of a handler's context after [Job.Timeout] has elapsed or
+	// [Task.Deadline] has passed. It matches [context.DeadlineExceeded], but the reverse is not true,
+	// so test for ErrTimeout first to distinguish a run's timeout from any other.
 	ErrTimeout = errs.ErrTimeout
 
 	// ErrCancelled is the [context.Cause] of a handler's context after the run was cancelled by

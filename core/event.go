@@ -31,7 +31,7 @@ type Event struct {
 	// Err is set for EventRetry, and for EventEnded unless the run has succeeded. It is the error that
 	// the handler returned, so [errors.Is] and [errors.As] work. If no handler returned an error, it is
 	// [ErrTimeout], [ErrCancelled] or a description of the outcome. After a timeout, it always matches
-	// ErrTimeout too. See [EventKind] for the other kinds.
+	// ErrTimeout and [context.DeadlineExceeded] too. See [EventKind] for the other kinds.
 	Err error
 
 	// Waited is the part of the start delay (the Late field) that was caused by the job's own

@@ -174,3 +174,60 @@ func TestTimeoutEventMatchesErrTimeout(t *testing.T) {
 		}
 	})
 }
+
+func TestTimeoutsMatchDeadlineExceeded(t *testing.T) {
+	t.Parallel()
+	wait := func(ctx context.Context, _ core.Run) error {
+		<-ctx.Done()
+		cause := context.Cause(ctx)
+		if cause != core.ErrTimeout || !errors.Is(cause, context.DeadlineExceeded) { //nolint:errorlint // programs may compare with ==
+			t.Errorf("the cause is %#v", cause)
+		}
+		return ctx.Err()
+	}
+	ignore := func(ctx context.Context, run core.Run) error {
+		return clustertest.SlowJob(run.Job, 15*time.Second)(ctx, run)
+	}
+	snooze := func(context.Context, core.Run) error { return core.Snooze(time.Hour) }
+	for name, test := range map[string]struct {
+		handler  core.Handler
+		task     core.Task
+		deadline time.Duration
+		event    core.EventKind
+	}{
+		"timeout":               {wait, core.Task{Timeout: time.Second, AtMostOnce: true}, time.Hour, core.EventEnded},
+		"timeout with a retry":  {wait, core.Task{Timeout: time.Second}, time.Hour, core.EventRetry},
+		"stuck handler":         {ignore, core.Task{Timeout: time.Second, AtMostOnce: true}, time.Hour, core.EventEnded},
+		"deadline of a run":     {wait, core.Task{}, 5 * time.Second, core.EventEnded},
+		"deadline of a snooze":  {snooze, core.Task{}, 5 * time.Second, core.EventEnded},
+		"deadline without runs": {wait, core.Task{Queue: "unserved"}, 5 * time.Second, core.EventEnded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			clustertest.WithPods(t, 1, test.handler, func(t *testing.T, c *clustertest.Cluster) {
+				test.task.Deadline = time.Now().Add(test.deadline)
+				c.Enqueue(test.task)
+				time.Sleep(20 * time.Second)
+				both := func(e core.Event) bool {
+					return errors.Is(e.Err, core.ErrTimeout) && errors.Is(e.Err, context.DeadlineExceeded)
+				}
+				if !c.Saw(test.event, both) {
+					t.Errorf("no %v event matches both errors", test.event)
+				}
+			})
+		})
+	}
+}
+
+func TestHandlersOwnTimeoutIsAFailure(t *testing.T) {
+	t.Parallel()
+	expired := func(context.Context, core.Run) error { return context.DeadlineExceeded }
+	clustertest.WithPods(t, 1, expired, func(t *testing.T, c *clustertest.Cluster) {
+		c.Enqueue(core.Task{Timeout: time.Minute, AtMostOnce: true})
+		time.Sleep(5 * time.Second)
+		failed := func(e core.Event) bool { return e.Outcome.Kind == core.Failed && !errors.Is(e.Err, core.ErrTimeout) }
+		if !c.Saw(core.EventEnded, failed) {
+			t.Error("the handler's error was mistaken for the run's timeout")
+		}
+	})
+}

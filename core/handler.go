@@ -24,7 +24,8 @@ import (
 // inherit that context's cancellation. The scheduler cancels ctx when the handler must stop.
 // [context.Cause] gives the reason: [ErrTimeout], [ErrCancelled], [ErrSessionLost] or [ErrDrained].
 // The deadline of ctx is the end of the attempt's timeout or the [Task.Deadline], whichever is earlier.
-// Even then, ctx.Err returns [context.Canceled], so use the cause to recognize a timeout.
+// Even then, ctx.Err returns [context.Canceled], so use the cause to recognize a timeout. That cause
+// also matches [context.DeadlineExceeded].
 //
 // A handler that ignores the cancellation keeps running and keeps its worker. After five seconds,
 // the scheduler ends the attempt without the handler's result and emits [EventStuck]. A job with two

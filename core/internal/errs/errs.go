@@ -1,6 +1,9 @@
 package errs
 
-import "errors"
+import (
+	"context"
+	"errors"
+)
 
 // Package core exports and documents these errors.
 var (
@@ -13,7 +16,7 @@ var (
 	ErrFenced      = errors.New("the fencing token has been superseded")
 	ErrLocked      = errors.New("locked")
 	ErrSessionLost = errors.New("session lost")
-	ErrTimeout     = errors.New("run timed out")
+	ErrTimeout     = error(timeoutError{})
 	ErrCancelled   = errors.New("run cancelled")
 	ErrDrained     = errors.New("drain limit reached")
 	ErrInterrupted = errors.New("interrupted")
@@ -31,3 +34,10 @@ var (
 // ErrDownstreamNotRun marks a core.EventStore that reports a problem with a downstream job, as
 // opposed to a store failure.
 var ErrDownstreamNotRun = errors.New("a downstream job was not triggered")
+
+// timeoutError is the type of ErrTimeout. It matches the error by which Go programs recognize a timeout.
+type timeoutError struct{}
+
+func (timeoutError) Error() string { return "run timed out" }
+
+func (timeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
