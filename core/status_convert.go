@@ -166,7 +166,7 @@ func podFailureOf(spec *jobdef.Spec, state *step.State, streak *FailureStreak) *
 	if f == nil {
 		return nil
 	}
-	failure := &PodFailure{Latest: latestRunOf(spec, f), Since: f.Since.Time(), Times: f.Triggers}
+	failure := &PodFailure{Latest: latestRunOf(spec, &f.LatestFailure), Since: f.Since.Time(), Times: f.Triggers}
 	if streak != nil && streak.Times > failure.Times { // an edit has shortened the history during the streak
 		failure.Times = streak.Times
 		failure.Since = cmp.Or(streak.Since, failure.Since)
@@ -180,9 +180,9 @@ func irregularFailuresOf(spec *jobdef.Spec, state *step.State) (failures []Outco
 		return nil
 	}
 	for _, request := range slices.Backward(f.Requests) {
-		details := &step.PodFailure{Fire: request.Fire, Kind: request.Kind, End: request.End}
+		details := &step.LatestFailure{Fire: request.Fire, Kind: request.Kind, End: request.End}
 		if request.Fire == f.Fire {
-			details = &f.PodFailure
+			details = &f.LatestFailure
 		}
 		o := latestRunOf(spec, details)
 		o.Work = Work(request.Work())
@@ -197,7 +197,7 @@ func irregularFailuresOf(spec *jobdef.Spec, state *step.State) (failures []Outco
 	return failures
 }
 
-func latestRunOf(spec *jobdef.Spec, f *step.PodFailure) Outcome {
+func latestRunOf(spec *jobdef.Spec, f *step.LatestFailure) Outcome {
 	latest := step.SummaryOutcome(spec, &step.RecentOutcome{Fire: f.Fire, Kind: f.Kind, Attempt: f.Attempt, Session: f.Session, End: f.End})
 	latest.Error = f.Error
 	return publicOutcome(latest)

@@ -8,16 +8,25 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 )
 
-// A PodFailure records that an every_pod job failed on at least one pod. The history cannot show
-// this reliably, because later successes on other pods push the failure out. A PodFailure is also
-// kept for ordinary jobs whose history is so short that a skip can push out a failure.
-type PodFailure struct {
-	Fire    clock.Micros `json:"f"` // fire time of the latest failed run
+// A LatestFailure describes the latest failed run in a [PodFailure] or an [IrregularFailure].
+type LatestFailure struct {
+	Fire    clock.Micros `json:"f"`
 	Kind    OutcomeKind  `json:"k"`
 	Attempt int          `json:"a"`
 	Session string       `json:"s,omitempty"`
 	End     clock.Micros `json:"e"`
 	Error   string       `json:"x,omitempty"`
+
+	// FailedTriggers lists the latest failed trigger of an every_pod job, and the failed triggers that were
+	// still live then. It is nil if they are unknown, because an older pod has dropped the field.
+	FailedTriggers []clock.Micros `json:"t,omitempty"`
+}
+
+// A PodFailure records that an every_pod job failed on at least one pod. The history cannot show
+// this reliably, because later successes on other pods push the failure out. A PodFailure is also
+// kept for ordinary jobs whose history is so short that a skip can push out a failure.
+type PodFailure struct {
+	LatestFailure
 
 	Since    clock.Micros `json:"since"` // fire time of the first failed trigger
 	Triggers int          `json:"n"`     // number of failed triggers since then
@@ -27,10 +36,6 @@ type PodFailure struct {
 	// has changed since then, this PodFailure is stale. The comparison is needed because older
 	// belfry versions do not clear the PodFailure after a success.
 	Succeeded uint64 `json:"ok,omitempty"`
-
-	// FailedTriggers lists the latest failed trigger of an every_pod job, and the failed triggers that were
-	// still live then. It is nil if they are unknown, because an older pod has dropped the field.
-	FailedTriggers []clock.Micros `json:"t,omitempty"`
 }
 
 // shortHistory is the history size below which ordinary jobs also keep a PodFailure.
@@ -52,7 +57,7 @@ func (s *stepper) trackFailure(ended *EndedRun, streak Streak) {
 	case ended.Work != RegularWork:
 	case ended.Kind.IsFailure():
 		s.state.Failure = s.failureAfter(old, ended)
-	case ended.Kind == Succeeded && old != nil && s.clearsFailure(&ended.Run, old):
+	case ended.Kind == Succeeded && old != nil && s.clearsFailure(&ended.Run, &old.LatestFailure):
 		s.state.Failure = nil
 	}
 }
@@ -60,32 +65,36 @@ func (s *stepper) trackFailure(ended *EndedRun, streak Streak) {
 // failureAfter returns old with one more failed run. old may be nil.
 func (s *stepper) failureAfter(old *PodFailure, ended *EndedRun) *PodFailure {
 	trigger := triggerOf(ended.Run.Fire)
-	failure := &PodFailure{
+	failure := &PodFailure{Since: trigger, Triggers: 1, Runs: 1, Succeeded: s.state.Counts.Succeeded}
+	if old == nil {
+		failure.LatestFailure = s.latestFailureAfter(nil, ended)
+		return failure
+	}
+	failure.LatestFailure = s.latestFailureAfter(&old.LatestFailure, ended)
+	failure.Since = old.Since
+	failure.Triggers = old.Triggers
+	failure.Runs = old.Runs + 1
+	if trigger > triggerOf(old.Fire) {
+		failure.Triggers++
+	}
+	return failure
+}
+
+// latestFailureAfter describes a failed run that follows old, which may be nil.
+func (s *stepper) latestFailureAfter(old *LatestFailure, ended *EndedRun) LatestFailure {
+	return LatestFailure{
 		Fire:           ended.Run.Fire,
 		Kind:           ended.Kind,
 		Attempt:        ended.Run.Attempt,
 		Session:        ended.Session,
 		End:            ended.End,
 		Error:          format.FirstBytes(ended.Error, maxBriefText),
-		Since:          trigger,
-		Triggers:       1,
-		Runs:           1,
-		Succeeded:      s.state.Counts.Succeeded,
-		FailedTriggers: s.failedTriggersWith(old, trigger),
+		FailedTriggers: s.failedTriggersWith(old, triggerOf(ended.Run.Fire)),
 	}
-	if old != nil {
-		failure.Since = old.Since
-		failure.Triggers = old.Triggers
-		failure.Runs = old.Runs + 1
-		if trigger > triggerOf(old.Fire) {
-			failure.Triggers++
-		}
-	}
-	return failure
 }
 
-// failedTriggersWith returns the value of PodFailure.FailedTriggers after a failed run of trigger.
-func (s *stepper) failedTriggersWith(old *PodFailure, trigger clock.Micros) []clock.Micros {
+// failedTriggersWith returns the value of LatestFailure.FailedTriggers after a failed run of trigger.
+func (s *stepper) failedTriggersWith(old *LatestFailure, trigger clock.Micros) []clock.Micros {
 	switch {
 	case s.spec.EveryPod == "":
 		return nil
@@ -113,7 +122,7 @@ func (s *stepper) completesTrigger(ended *EndedRun, corrects OutcomeKind) bool {
 }
 
 // clearsFailure reports whether the success of run shows that every pod has recovered from failure.
-func (s *stepper) clearsFailure(run *Run, failure *PodFailure) bool {
+func (s *stepper) clearsFailure(run *Run, failure *LatestFailure) bool {
 	trigger := triggerOf(run.Fire)
 	failedSince := slices.ContainsFunc(failure.FailedTriggers, func(t clock.Micros) bool { return t >= trigger })
 	if trigger <= failure.Fire || failedSince {

@@ -11,9 +11,9 @@ import (
 const maxFailedRequests = 32
 
 // An IrregularFailure describes the failed runs that did not do the job's regular work (R60). It is
-// immutable, and its PodFailure has the details of the latest one, which may have been repeated since.
+// immutable, and its latest failed run may have been repeated since.
 type IrregularFailure struct {
-	PodFailure
+	LatestFailure
 
 	Requests []FailedRequest `json:"q"` // oldest first
 }
@@ -78,7 +78,7 @@ func (s *stepper) trackIrregularFailure(ended *EndedRun) {
 	case ended.Kind.IsFailure() && ended.Work != RegularWork:
 		failure = s.withIrregularFailure(failure, ended)
 	case ended.Kind != Succeeded, failure == nil:
-	case s.spec.EveryPod == "" || s.clearsFailure(&ended.Run, &failure.PodFailure):
+	case s.spec.EveryPod == "" || s.clearsFailure(&ended.Run, &failure.LatestFailure):
 		failure = failure.withRequests(withoutRepeated(failure.Requests, &ended.Run))
 	}
 	s.state.IrregularFailure = failure
@@ -94,7 +94,7 @@ func (s *stepper) withIrregularFailure(old *IrregularFailure, ended *EndedRun) *
 		request.Values = run.hashOfValues()
 	}
 	if old == nil {
-		return &IrregularFailure{PodFailure: *s.failureAfter(nil, ended), Requests: []FailedRequest{request}}
+		return &IrregularFailure{LatestFailure: s.latestFailureAfter(nil, ended), Requests: []FailedRequest{request}}
 	}
 
 	if i := s.requestOf(old, run); i >= 0 {
@@ -105,7 +105,7 @@ func (s *stepper) withIrregularFailure(old *IrregularFailure, ended *EndedRun) *
 		requests[1].Merged = requests[0].Merged + 1
 		requests = requests[1:]
 	}
-	return &IrregularFailure{PodFailure: *s.failureAfter(&old.PodFailure, ended), Requests: requests}
+	return &IrregularFailure{LatestFailure: s.latestFailureAfter(&old.LatestFailure, ended), Requests: requests}
 }
 
 // requestOf returns the index of the request that has failed in the same trigger as run, or -1.
@@ -125,7 +125,7 @@ func (f *IrregularFailure) withRequests(requests []FailedRequest) *IrregularFail
 	if len(requests) == 0 {
 		return nil
 	}
-	return &IrregularFailure{PodFailure: f.PodFailure, Requests: requests}
+	return &IrregularFailure{LatestFailure: f.LatestFailure, Requests: requests}
 }
 
 // withdrawIrregularFailure updates state.IrregularFailure for a run that was recorded as lost.

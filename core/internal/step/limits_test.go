@@ -95,8 +95,8 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 			f.st.Counts.Fires++
 			f.st.Counts.Failed++
 			f.st.IrregularFailure = &IrregularFailure{
-				PodFailure: PodFailure{Fire: clock.MaxInstant, Kind: Failed, Error: strings.Repeat("\x00", maxBriefText)},
-				Requests:   slices.Repeat([]FailedRequest{largestRequest}, maxFailedRequests),
+				LatestFailure: LatestFailure{Fire: clock.MaxInstant, Kind: Failed, Error: strings.Repeat("\x00", maxBriefText)},
+				Requests:      slices.Repeat([]FailedRequest{largestRequest}, maxFailedRequests),
 			}
 		}
 		f.finishAll(func(r *Run) OutcomeKind { return []OutcomeKind{Failed, Succeeded}[r.Attempt-1] })
