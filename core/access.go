@@ -161,8 +161,8 @@ func (a Access) prefixes(within string, handlers []string) []string {
 
 type accessKey struct{}
 
-// WithAccess returns a copy of ctx that limits the methods of a [Scheduler] to the given access
-// (R34). Lists, counts and surveys then omit the jobs outside the scope. Other operations on such
+// WithAccess returns a copy of ctx that limits the methods of a [Scheduler] to the given access.
+// Lists, counts and surveys then omit the jobs outside the scope. Other operations on such
 // jobs return [ErrForbidden]. A context without an Access may do everything.
 func WithAccess(ctx context.Context, a Access) context.Context {
 	return context.WithValue(ctx, accessKey{}, a)

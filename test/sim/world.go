@@ -45,7 +45,7 @@ type Shape struct {
 	LowCaps        bool    // lowers the engine's limits
 	Roster         bool    // the pods behave like a large fleet
 	Rate           float64 // the server's capacity in operations per second
-	Counter        bool    // record versions are plain counters, which breaks rule R2
+	Counter        bool    // record versions are plain counters, so a number can be reused
 	Weak           bool    // failovers lose acknowledged commits, so triggers can be claimed twice
 	SkewDay        bool    // clocks may be a day off
 	Slow           time.Duration
