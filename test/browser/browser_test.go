@@ -109,11 +109,17 @@ func newVisitor(t *testing.T, opts web.Options) *visitor {
 // visit starts a pod on store and opens a browser window. It closes the store when the test ends.
 func visit(t *testing.T, store core.Store, opts web.Options) *visitor {
 	t.Helper()
+	return visitBehind(t, store, opts, func(h http.Handler) http.Handler { return h })
+}
+
+// visitBehind is like visit, but serves the dashboard through a middleware.
+func visitBehind(t *testing.T, store core.Store, opts web.Options, middleware func(http.Handler) http.Handler) *visitor {
+	t.Helper()
 	findBrowser(t)
 	v := &visitor{t: t, s: startPod(t, store)}
 	opts.Logger = slog.New(slog.DiscardHandler)
 	streams, stop := context.WithCancel(t.Context())
-	server := httptest.NewUnstartedServer(http.StripPrefix("/belfry", web.Handler(v.s, &opts)))
+	server := httptest.NewUnstartedServer(middleware(http.StripPrefix("/belfry", web.Handler(v.s, &opts))))
 	server.Config.BaseContext = func(net.Listener) context.Context { return streams }
 	server.Start()
 	t.Cleanup(func() { stop(); server.Close() })

@@ -52,14 +52,15 @@ func failRequests(part string) step {
 func restoreRequests() step { return wait(`window.fetch = realFetch`) }
 
 // holdPolls records the URLs that the page fetches in "fetched", and keeps the timers of its polls from
-// firing until firePolls.
+// firing until firePolls. The timer that watches the event stream is not a poll.
 func holdPolls() step {
 	return wait(`(() => {
 		const [read, later] = [fetch, setTimeout];
 		window.fetched = [];
 		window.held = [];
 		window.fetch = (url, init) => (fetched.push(url), read(url, init));
-		window.setTimeout = (f, ms, ...args) => ms >= 2000 ? void held.push(f) : later(f, ms, ...args);
+		const isPoll = ms => ms >= 2000 && !new Error().stack.includes("/follow.js");
+		window.setTimeout = (f, ms, ...args) => isPoll(ms) ? void held.push(f) : later(f, ms, ...args);
 		return true;
 	})()`)
 }

@@ -78,11 +78,10 @@ func TestBackfillNamesTheFullJoin(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.do("add backfills to the job's status", desktop(), navigate(v.base+"#/jobs"), wait(`(() => {
-		window.EventSource = class extends EventSource {
-			addEventListener(name, listener) {
-				const withFills = e => listener({ data: JSON.stringify({ ...JSON.parse(e.data), fills: `+string(fills)+` }) });
-				super.addEventListener(name, withFills);
-			}
+		const parse = JSON.parse;
+		JSON.parse = (...args) => {
+			const response = parse(...args);
+			return response?.fills ? { ...response, fills: `+string(fills)+` } : response;
 		};
 		return true;
 	})()`))

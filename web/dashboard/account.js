@@ -1,6 +1,6 @@
 // The part of the header that depends on the user: the name, signing in and out, and the link to the
 // tokens.
-import { h, api, button } from './lib.js';
+import { h, morph, api, button } from './lib.js';
 import { ask, field } from './dialog.js';
 import { user, can } from './access.js';
 
@@ -21,7 +21,7 @@ export function drawAccount() {
 		name && h('span', { title: `${how} as ${name} (${user.grants.map(describe).join('; ')})` }, name),
 		user.authentication === 'cookie' && button('Sign out', 'signOut'),
 	];
-	document.getElementById('account').replaceChildren(...parts.filter(Boolean));
+	morph(document.getElementById('account'), h('div', { id: 'account' }, parts));
 }
 
 export function signIn() {

@@ -1,6 +1,7 @@
-// The application shell: routing, the current page's event stream, keyboard shortcuts and actions
+// The application shell: routing, the current page's live updates, keyboard shortcuts and actions
 // on jobs.
-import { h, morph, api, follow, latestOnly, path, now, rel, at, hm, zone, link, sentence, plural, jobNames, city, instant, minute } from './lib.js';
+import { h, morph, api, latestOnly, path, now, rel, at, hm, zone, link, sentence, plural, jobNames, city, instant, minute } from './lib.js';
+import { follow } from './follow.js';
 import { page as nowPage } from './now.js';
 import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as dayPage } from './day.js';
@@ -18,7 +19,7 @@ const lazy = { runs: null, tasks: null, calendars: null, log: null, history: nul
 let jobPage = null;
 // sections maps a page without its own link in the header to the link that is marked for it.
 const sections = { calendars: 'day', admin: 'maintenance', edit: 'jobs', log: 'jobs', history: 'jobs' };
-// userIsStale is set if the permissions may have changed, which also ends the event stream.
+// userIsStale is set if the permissions could not be read.
 let userIsStale = false;
 
 async function refreshUser() {
@@ -53,7 +54,7 @@ function go() {
 	const get = newVisit(); // also ends the reads of the previous page
 	Promise.resolve(page.enter?.(name, query, draw, get)).catch(p => {
 		showError(failed = p);
-		// Retry after a server error. A page with a stream reconnects automatically.
+		// Retry after a server error. A page with live updates reconnects automatically.
 		if (!url && !(p.status < 500)) setTimeout(() => { if (failed === p) go(); }, 3000);
 	});
 	let section = to === nowPage ? '' : sections[first] || first;
@@ -68,8 +69,8 @@ function go() {
 	draw();
 }
 
-// listen opens the event stream that updates the page. A hidden tab closes its stream, because
-// browsers allow only six connections per server.
+// listen starts the live updates of the page. A hidden tab closes its stream, because browsers allow
+// only six connections per server.
 function listen() {
 	source?.close();
 	source = null;
@@ -79,17 +80,16 @@ function listen() {
 		change(d) { this.state({ ...data, ...d }); },
 		// During a store outage, keep showing the last data.
 		problem(p) { if (data && p.status >= 500) showStatus(`store unreachable since ${hm(seen)}`); else showError(p); },
-		alive(fine) {
-			if (!fine) return;
+		alive(polled) {
 			seen = now();
 			banner();
 			showStatus(data?.read_only ? 'live, read only' : 'live');
-			if (userIsStale) refreshUser();
+			// A change of the permissions ends a stream, but polling does not reveal it.
+			if (polled || userIsStale) refreshUser();
 		},
-		async lost() {
-			userIsStale = true;
+		lost(p) {
 			showStatus(seen ? `disconnected since ${hm(seen)}` : 'disconnected');
-			if (!data) api('GET', page.followed).catch(showError);
+			if (!data) showError(p);
 		},
 	});
 }

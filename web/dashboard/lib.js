@@ -77,7 +77,7 @@ export class Problem extends Error {
 // parse preserves integers that are too large for a JavaScript number, in browsers that support
 // JSON.rawJSON.
 const exact = (_, v, at) => Number.isInteger(v) && !Number.isSafeInteger(v) && at?.source && JSON.rawJSON ? JSON.rawJSON(at.source) : v;
-const parse = text => JSON.parse(text, exact);
+export const parse = text => JSON.parse(text, exact);
 
 // json parses JSON typed by a user. Phone keyboards insert curly quotes, so it also accepts them as
 // string delimiters.
@@ -94,26 +94,12 @@ export async function api(method, url, body, headers) {
 	} catch {
 		throw new Problem({ title: 'The pod that serves this page is not responding' });
 	}
-	const answer = r.status === 204 ? null : await r.text().then(parse).catch(() => ({ title: r.statusText }));
+	const answer = r.status === 204 ? null : await r.text().then(parse).catch(() => {
+		throw new Problem({ status: r.status, title: r.ok ? 'The response is incomplete or comes from a proxy' : r.statusText });
+	});
 	if (!r.ok) throw new Problem({ status: r.status, ...answer });
 	if (answer?.now) clock(answer.now);
 	return answer;
-}
-
-// follow subscribes to a GET resource. The server sends the full response and then its changes.
-export function follow(url, on) {
-	const source = new EventSource('api/v1/' + url);
-	for (const name of ['state', 'change', 'problem', 'now']) {
-		source.addEventListener(name, e => {
-			// Only job responses contain payloads, which need exact parsing.
-			const data = (url.startsWith('jobs/') ? parse : JSON.parse)(e.data);
-			if (data.now) clock(data.now);
-			on[name]?.(data);
-			on.alive(name !== 'problem');
-		});
-	}
-	source.onerror = () => on.lost();
-	return source;
 }
 
 // latestOnly returns a function that creates a get function, which reads a URL. Each get function
@@ -132,11 +118,11 @@ export function latestOnly(read = url => api('GET', url)) {
 
 export const sleep = ms => new Promise(done => setTimeout(done, ms));
 
-// poll repeatedly reads a resource that is not in a page's event stream, and passes it to use. The
+// poll repeatedly reads a resource that does not arrive in an event stream, and passes it to use. The
 // source is a URL, or an async function that reads through get. A caller that has just read the
 // resource sets waitFirst.
 //
-// Slow resources are read less often, and errors are ignored because the stream reports them. The
+// Slow resources are read less often, and errors are ignored because follow reports them. The
 // loop ends when get is replaced; see latestOnly.
 export async function poll(get, source, use, { interval = 2000, waitFirst = false } = {}) {
 	const maxBackoff = 28_000;
@@ -153,7 +139,7 @@ export async function poll(get, source, use, { interval = 2000, waitFirst = fals
 
 // The dashboard uses the store's clock, never the browser's.
 let offset = 0;
-const clock = now => { offset = Date.parse(now) - Date.now(); };
+export const clock = now => { offset = Date.parse(now) - Date.now(); };
 export const now = () => Date.now() + offset;
 
 export const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
