@@ -1,6 +1,9 @@
 package belfrytest
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"slices"
 	"testing/synctest"
 	"time"
@@ -17,6 +20,8 @@ const (
 	// A waiting task cannot misfire, so the pods need less time before it.
 	taskStartAhead = 2 * time.Second
 	maxTaskIdle    = 15 * time.Second
+
+	longestWait = 366 * 24 * time.Hour // after this time, Once and WaitTask give up
 )
 
 // Advance moves the clock forward by d and runs the jobs that become due. If a handler has not
@@ -34,58 +39,107 @@ func (c *Cluster) AdvanceTo(end time.Time) {
 		c.t.Fatalf("the clock is already at %v and cannot move back to %v", now.UTC(), end.UTC())
 	}
 	for time.Now().Before(end) {
-		c.step(time.Until(end))
+		c.step(end)
 	}
 	synctest.Wait()
 }
 
-// step advances the clock by at most left, starting or stopping the pods as needed. While the pods
-// run, it advances by at most pollInterval. Otherwise it skips ahead to shortly before the next
-// work is due.
-func (c *Cluster) step(left time.Duration) {
+// step starts or stops the pods as needed, and then advances the clock, but not beyond end.
+func (c *Cluster) step(end time.Time) {
 	c.t.Helper()
-	running := len(c.cancels) > 0
-	jobs, err := c.store.idle(c.t.Context())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if running && min(jobs, left) > maxIdle && c.tasksIdle(maxTaskIdle) > maxTaskIdle {
-		c.stopPods()
+	written, newQueue := c.store.written.next(), c.store.newQueue.next()
+	select {
+	case c.control <- struct{}{}:
+	case <-time.After(time.Until(end)): // a call of WaitTask is stopping the pods
 		return
 	}
-
-	interval := pollInterval
-	if !running && jobs > startAhead {
-		tasks := c.tasksIdle(taskStartAhead)
-		if tasks > taskStartAhead {
-			sleep(min(jobs-startAhead, tasks-taskStartAhead, left), c.store.written)
-			return
-		}
-		interval = 2 * taskStartAhead
-	}
-	c.checkQueues()
-	c.startPods()
-	sleep(min(left, interval), c.store.newQueue)
-	c.check()
-}
-
-// tasksIdle returns the time until a waiting task needs a pod. A time below least may be reported as 0.
-func (c *Cluster) tasksIdle(least time.Duration) time.Duration {
-	c.t.Helper()
-	idle, err := lanewait.Idle(c.t.Context(), c.Scheduler, least)
+	valid, idle, err := c.adjustPodsAndUnlock(time.Until(end))
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return idle
+	wake := newQueue
+	if idle {
+		wake = written
+	}
+	sleep(c.t.Context(), min(valid, time.Until(end)), wake)
+	if err := c.unservedJob(); err != nil {
+		c.t.Fatal(err)
+	}
 }
 
-// sleep waits for d, or until wake is signalled.
-func sleep(d time.Duration, wake <-chan struct{}) {
+// pause is like step for the time between two polls of [core.Scheduler.WaitTask], which any goroutine may
+// call. While the cluster is idle, the task cannot change before written is closed, so the pause lasts
+// longer than interval.
+func (c *Cluster) pause(ctx context.Context, interval, waited time.Duration, written <-chan struct{}) error {
+	if waited >= longestWait {
+		return errors.New("the task did not end within a year of simulated time; check its start time, and the holds on its queue and group")
+	}
+	select {
+	case c.control <- struct{}{}:
+	default: // the caller may be a handler for which stopPods waits, so it must not block
+		sleep(ctx, interval, nil)
+		return ctx.Err()
+	}
+	valid, idle, err := c.adjustPodsAndUnlock(longestWait)
+	switch {
+	case err != nil:
+		return err
+	case idle:
+		sleep(ctx, min(valid, longestWait-waited), written)
+	default:
+		sleep(ctx, interval, nil)
+	}
+	return cmp.Or(ctx.Err(), c.unservedJob())
+}
+
+// adjustPodsAndUnlock starts the pods if work is due soon, and stops them if they would be idle for much
+// of the time left. It returns how long that decision is valid, and whether the pods are stopped. The
+// caller must hold c.control.
+func (c *Cluster) adjustPodsAndUnlock(left time.Duration) (valid time.Duration, idle bool, err error) {
+	defer func() { <-c.control }()
+	ctx := c.t.Context()
+	valid = pollInterval
+	jobs, err := c.store.idle(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+
+	switch running := len(c.cancels) > 0; {
+	case running && min(jobs, left) > maxIdle:
+		tasks, tasksErr := lanewait.Idle(ctx, c.Scheduler, maxTaskIdle)
+		jobs, err = c.store.idle(ctx) // a pod may have claimed a task since the first read
+		if err := cmp.Or(tasksErr, err); err != nil {
+			return 0, false, err
+		}
+		if tasks > maxTaskIdle && jobs > maxIdle {
+			c.stopPods()
+			return 0, true, nil
+		}
+	case !running && jobs > startAhead:
+		tasks, err := lanewait.Idle(ctx, c.Scheduler, taskStartAhead)
+		if err != nil {
+			return 0, false, err
+		}
+		if tasks > taskStartAhead {
+			return min(jobs-startAhead, tasks-taskStartAhead), true, nil
+		}
+		valid = 2 * taskStartAhead
+	}
+
+	if err := c.unlistedQueue(); err != nil {
+		return 0, false, err
+	}
+	return valid, false, c.startPods()
+}
+
+// sleep waits for d, or until ctx is done or wake is closed.
+func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 	case <-wake:
+	case <-ctx.Done():
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 // methods fail the test on error, so call them only from the test's goroutine.
 type Cluster struct {
 	// Scheduler is a client of the cluster. Use it to call methods such as [core.Scheduler.RunNow],
-	// [core.Scheduler.Pause] and [core.Scheduler.Backfill].
+	// [core.Scheduler.Pause] and [core.Scheduler.Backfill]. [core.Scheduler.WaitTask] advances the
+	// clock until the task has ended, for at most a year.
 	Scheduler *core.Scheduler
 
 	t         *testing.T
@@ -24,6 +25,9 @@ type Cluster struct {
 	register  func(*core.Scheduler)
 	onceCalls int // number of calls to Once
 
+	// control is a lock that guards the following three fields. Its holder may wait for simulated time to
+	// pass, which a goroutine that is blocked on a mutex would prevent.
+	control chan struct{}
 	cancels []context.CancelFunc // one for each running pod
 	running sync.WaitGroup
 	served  int // number of job queues that the running pods serve
@@ -61,14 +65,15 @@ func RunWithOptions(t *testing.T, opts *core.Options, register func(*core.Schedu
 	}
 	bubble.Test(t, func(t *testing.T) {
 		store := newWatchedStore()
-		c := &Cluster{t: t, store: store, opts: *opts, register: register, cancelled: map[core.Trigger]bool{}}
+		c := &Cluster{t: t, store: store, opts: *opts, register: register, control: make(chan struct{}, 1), cancelled: map[core.Trigger]bool{}}
 		client, err := core.New(store, &core.Options{Name: "test", OnEvent: c.listen, OnEnqueue: opts.OnEnqueue})
 		if err != nil {
 			t.Fatal(err)
 		}
 		c.Scheduler = client
 		store.onCancel = c.recordCancellations
-		defer c.stopPods() // synctest waits for all goroutines in the bubble to exit
+		store.onPause = c.pause
+		defer c.shutDown() // synctest waits for all goroutines in the bubble to exit
 		c.deploy()
 		test(t, c)
 	})
@@ -101,9 +106,8 @@ func (c *Cluster) Once(job core.Job) core.Outcome {
 	job.Requires = nil
 	job.RequiresWithin = 0
 	c.Put(job)
-	const longest = 366 * 24 * time.Hour
-	for end := time.Now().Add(longest); time.Now().Before(end); {
-		c.step(longest)
+	for end := time.Now().Add(longestWait); time.Now().Before(end); {
+		c.step(end)
 		if outcomes := c.Outcomes(job.ID); len(outcomes) > 0 {
 			return outcomes[0]
 		}
@@ -112,13 +116,13 @@ func (c *Cluster) Once(job core.Job) core.Outcome {
 	return core.Outcome{}
 }
 
-// check fails the test if a job needs a handler that no pod has, because that job would wait
+// unservedJob returns an error if a job needs a handler that no pod has, because that job would wait
 // forever.
-func (c *Cluster) check() {
-	c.t.Helper()
+func (c *Cluster) unservedJob() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.unserved != nil {
-		c.t.Fatalf("%v; register its handler in the function that is passed to Run", c.unserved)
+	if c.unserved == nil {
+		return nil
 	}
+	return fmt.Errorf("%w; register its handler in the function that is passed to Run", c.unserved)
 }

@@ -14,7 +14,7 @@
 // groups take turns under a queue's rate.
 //
 // During an idle period, [core.Scheduler.Pods] lists no pods and no locks are held. Move the clock
-// with [Cluster.Advance], because [time.Sleep] does not start the pods.
+// with [Cluster.Advance] or [core.Scheduler.WaitTask], because [time.Sleep] does not start the pods.
 //
 // The cluster runs in a [testing/synctest] bubble. The clock starts at midnight UTC on 1 January
 // 2000, and advances only while all goroutines are blocked. Handlers must not wait for the network

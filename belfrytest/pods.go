@@ -18,11 +18,15 @@ const pods = 2
 // calls of the function can change the store.
 func (c *Cluster) deploy() {
 	for i := range pods {
-		c.register(c.newPod(c.store, i, nil))
+		s, err := c.newPod(c.store, i, nil)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		c.register(s)
 	}
 }
 
-func (c *Cluster) newPod(store core.Store, i int, queues []string) *core.Scheduler {
+func (c *Cluster) newPod(store core.Store, i int, queues []string) (*core.Scheduler, error) {
 	opts := c.opts
 	opts.Name = fmt.Sprintf("pod-%d", i+1)
 	if len(opts.Queues) == 0 && len(queues) > 0 {
@@ -37,29 +41,28 @@ func (c *Cluster) newPod(store core.Store, i int, queues []string) *core.Schedul
 		opts.Logger = slog.New(slog.NewTextHandler(c.t.Output(), nil))
 	}
 	opts.OnEvent = c.listen
-	s, err := core.New(store, &opts)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return s
+	return core.New(store, &opts)
 }
 
 // startPods starts pods for the queues that no running pod serves. A pod reads its list of queues
 // only at startup, and restarting a pod would interrupt its runs.
-func (c *Cluster) startPods() {
+func (c *Cluster) startPods() error {
 	queues := c.store.jobQueues()[c.served:]
 	if len(queues) == 0 {
-		return
+		return nil
 	}
 	c.served += len(queues)
 	if len(c.opts.Queues) > 0 && len(c.cancels) > 0 {
-		return // the running pods already serve the queues in the options
+		return nil // the running pods already serve the queues in the options
 	}
 	for range pods {
 		// A production pod does not restart after an idle period. The writes of the register
 		// function must therefore not restore a deleted job or enqueue a task again.
 		store := &podStore{watchedStore: c.store}
-		s := c.newPod(store, len(c.cancels), queues)
+		s, err := c.newPod(store, len(c.cancels), queues)
+		if err != nil {
+			return err
+		}
 		store.discard.Store(true)
 		c.register(s)
 		store.discard.Store(false)
@@ -71,16 +74,10 @@ func (c *Cluster) startPods() {
 			}
 		})
 	}
+	return nil
 }
 
-// checkQueues fails the test if work waits in a queue that the options do not list.
-func (c *Cluster) checkQueues() {
-	c.t.Helper()
-	if err := c.unlistedQueue(); err != nil {
-		c.t.Fatal(err)
-	}
-}
-
+// unlistedQueue returns an error if work waits in a queue that the options do not list.
 func (c *Cluster) unlistedQueue() error {
 	for _, queue := range c.store.jobQueues() {
 		if len(c.opts.Queues) == 0 || slices.Contains(c.opts.Queues, queue) {
@@ -103,4 +100,11 @@ func (c *Cluster) stopPods() {
 	if err := c.store.retireSessions(c.t.Context()); err != nil {
 		c.t.Error(err)
 	}
+}
+
+// shutDown stops the pods at the end of the test. It keeps c.control, so that a pending call of WaitTask
+// cannot start them again.
+func (c *Cluster) shutDown() {
+	c.control <- struct{}{}
+	c.stopPods()
 }

@@ -19,10 +19,11 @@ import (
 type watchedStore struct {
 	*memory.Store
 
-	written  chan struct{} // signalled when a record gets a due time, or a change is announced
-	newQueue chan struct{} // signalled when a queue is used for the first time
+	written  broadcast // signalled when a record changes
+	newQueue broadcast // signalled when a queue is used for the first time
 
 	onCancel func(job string) // called after a write that may have cancelled a run
+	onPause  func(ctx context.Context, interval, waited time.Duration, written <-chan struct{}) error
 
 	mu     sync.Mutex
 	queues []string       // queues of the due index, in order of first use
@@ -30,12 +31,15 @@ type watchedStore struct {
 }
 
 func newWatchedStore() *watchedStore {
-	return &watchedStore{Store: memory.New(), written: make(chan struct{}, 1), newQueue: make(chan struct{}, 1), queues: []string{core.DefaultQueue}}
+	return &watchedStore{Store: memory.New(), queues: []string{core.DefaultQueue}}
 }
 
 // Apply implements [core.Store].
 func (s *watchedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
 	applied, err := s.Store.Apply(ctx, ops)
+	if len(ops) > 0 {
+		defer s.written.signal()
+	}
 	for i := range applied.Results {
 		op := &ops[i]
 		if applied.Results[i].Err != nil || op.Delete {
@@ -50,11 +54,17 @@ func (s *watchedStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, 
 		if !op.New.Due.IsZero() {
 			s.addQueue(op.New.Queue)
 		}
-		if !op.New.Due.IsZero() || op.Announce {
-			signal(s.written)
-		}
 	}
 	return applied, err
+}
+
+// NextPause is called by [core.Scheduler.WaitTask] before each poll. It returns the function that waits
+// after that poll.
+func (s *watchedStore) NextPause() func(ctx context.Context, interval, waited time.Duration) error {
+	written := s.written.next()
+	return func(ctx context.Context, interval, waited time.Duration) error {
+		return s.onPause(ctx, interval, waited, written)
+	}
 }
 
 func mayBeCancellation(e core.Entry) bool {
@@ -66,14 +76,7 @@ func (s *watchedStore) addQueue(queue string) {
 	defer s.mu.Unlock()
 	if !slices.Contains(s.queues, queue) {
 		s.queues = append(s.queues, queue)
-		signal(s.newQueue)
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		s.newQueue.signal()
 	}
 }
 

@@ -36,6 +36,7 @@ func (s *Scheduler) WaitTask(ctx context.Context, id string) (Outcome, error) {
 	w := taskWait{scheduler: s, id: id}
 	began := s.clock.Now().Mono
 	for {
+		pause := s.nextPause()
 		outcome, err := w.poll(ctx)
 		switch {
 		case err != nil && (w.from == 0 || isPermanent(err)):
@@ -44,10 +45,27 @@ func (s *Scheduler) WaitTask(ctx context.Context, id string) (Outcome, error) {
 			return outcome, nil
 		}
 		waited := s.clock.Now().Mono - began
-		clock.Sleep(ctx, max(minWaitPoll, min(waited/waitPollShare, maxWaitPoll)))
-		if ctx.Err() != nil {
-			return fail(ctx.Err())
+		interval := max(minWaitPoll, min(waited/waitPollShare, maxWaitPoll))
+		if err := pause(ctx, interval, waited); err != nil {
+			return fail(err)
 		}
+	}
+}
+
+// A simulatedStore is the store of package belfrytest, whose pods run only while a test needs them.
+type simulatedStore interface {
+	NextPause() func(ctx context.Context, interval, waited time.Duration) error
+}
+
+// nextPause returns the function that waits after the next poll. A simulated store extends the interval
+// while no record changes, so call nextPause before the poll.
+func (s *Scheduler) nextPause() func(ctx context.Context, interval, waited time.Duration) error {
+	if simulated, ok := s.store.(simulatedStore); ok {
+		return simulated.NextPause()
+	}
+	return func(ctx context.Context, interval, _ time.Duration) error {
+		clock.Sleep(ctx, interval)
+		return ctx.Err()
 	}
 }
 
