@@ -29,7 +29,7 @@ type notifier struct {
 func newNotifier(o *Options, storeClock *clock.Clock) *notifier {
 	log := cmp.Or(o.Logger, slog.Default())
 	n := &notifier{pod: o.Name, problems: log, listen: o.OnEvent, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
-	n.queue.now = func() time.Time { return storeClock.StoreTime().Time() }
+	n.queue.clock = storeClock
 	switch {
 	case o.OnEvent == nil:
 		n.log = log
@@ -94,9 +94,8 @@ func (n *notifier) start() (stop func(limit time.Duration)) {
 				n.queue.drop(func(*Event) bool { return true })
 			}
 		}
-		deadline := time.Now().Add(limit / 10)
-		awaitDone(n.warnOfDrops(0), time.Until(deadline))
-		awaitDone(done, time.Until(deadline))
+		awaitDone(n.warnOfDrops(0), limit/20)
+		awaitDone(done, limit/20)
 	}
 }
 

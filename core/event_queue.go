@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
 const (
@@ -20,19 +22,19 @@ const (
 // An eventQueue holds the events that wait for the listener, and counts those for which it has no
 // room. It is safe for concurrent use.
 type eventQueue struct {
-	now func() time.Time // the store's time
+	clock *clock.Clock
 
 	mu     sync.Mutex
 	events []*Event
 	bytes  int
 
-	dropped   int       // events that no EventDropped has reported yet
-	firstDrop time.Time // when the first of those happened
-	reportAt  time.Time // from when the next EventDropped passes the waiting events
+	dropped   int           // events that no EventDropped has reported yet
+	firstDrop time.Time     // when the first of those happened
+	reportAt  time.Duration // from when the next EventDropped passes the waiting events
 
 	total    int // all dropped events
 	warnedOf int // the total in the latest warning
-	warnedAt time.Time
+	warnedAt time.Duration
 }
 
 // routine reports whether an event describes work that proceeds as intended.
@@ -65,7 +67,7 @@ func (q *eventQueue) push(event *Event) bool {
 
 func (q *eventQueue) countDropped(event *Event) {
 	if q.dropped == 0 {
-		q.firstDrop = q.now()
+		q.firstDrop = q.clock.StoreTime().Time()
 	}
 	if !event.Time.IsZero() && event.Time.Before(q.firstDrop) {
 		q.firstDrop = event.Time
@@ -79,10 +81,10 @@ func (q *eventQueue) countDropped(event *Event) {
 func (q *eventQueue) pop() *Event {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.dropped > 0 && (len(q.events) == 0 || !time.Now().Before(q.reportAt)) {
+	if q.dropped > 0 && (len(q.events) == 0 || q.clock.Now().Mono >= q.reportAt) {
 		report := &Event{Kind: EventDropped, Time: q.firstDrop, Count: q.dropped}
 		q.dropped = 0
-		q.reportAt = time.Now().Add(dropReportInterval)
+		q.reportAt = q.clock.Now().Mono + dropReportInterval
 		return report
 	}
 	if len(q.events) == 0 {
@@ -121,10 +123,11 @@ func (q *eventQueue) drop(matches func(*Event) bool) {
 func (q *eventQueue) warningDue(after time.Duration) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.total == q.warnedOf || time.Since(q.warnedAt) < after {
+	now := q.clock.Now().Mono
+	if q.total == q.warnedOf || q.warnedOf > 0 && now-q.warnedAt < after {
 		return 0
 	}
 	q.warnedOf = q.total
-	q.warnedAt = time.Now()
+	q.warnedAt = now
 	return q.total
 }

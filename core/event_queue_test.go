@@ -3,7 +3,8 @@ package core
 import (
 	"runtime"
 	"testing"
-	"time"
+
+	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
 func TestEventQueueLimitsItsMemoryForFailuresToo(t *testing.T) {
@@ -14,7 +15,7 @@ func TestEventQueueLimitsItsMemoryForFailuresToo(t *testing.T) {
 		return int(stats.HeapAlloc) //nolint:gosec // far below the maximum
 	}
 	const events = 300_000
-	q := eventQueue{now: time.Now}
+	q := eventQueue{clock: clock.New(nil)}
 	before := heap()
 	for range events {
 		q.push(&Event{Kind: EventRetry})

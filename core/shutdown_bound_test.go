@@ -62,6 +62,7 @@ func TestShutdownHasOneBound(t *testing.T) {
 	for faults := range shutdownFaults(allShutdownFaults + 1) {
 		for _, drain := range []time.Duration{-1, 15 * time.Second} {
 			t.Run(fmt.Sprintf("faults=%04b,drain=%v", faults, drain), func(t *testing.T) {
+				t.Parallel()
 				clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) { checkShutdown(c, faults, drain) })
 			})
 		}

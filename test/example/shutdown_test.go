@@ -21,6 +21,7 @@ const statedBound = 25 * time.Second
 // The service gets SIGTERM with a stuck handler, a minute of events in its log's queue, and reminders
 // that are not due yet. After a restart, each message must have been sent once.
 func TestRelease_ServiceStopsInTimeAndLosesNoTask(t *testing.T) {
+	t.Parallel()
 	bin := build(t, filepath.Join("testdata", "faults.go"))
 	for name, url := range map[string]string{
 		"redis": proctest.StartRedis(t, "--maxmemory-policy", "noeviction").URL(""),

@@ -112,7 +112,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	log := plan.options.Logger
 	exports := []export{{"HTTP server", plan.web.Close}}
 	deadlines := shutdown.Watch(c.Context, plan.options.Drain)
-	finishExports := sync.OnceFunc(func() { closeExports(new(deadlines()), log, exports...) })
+	finishExports := sync.OnceFunc(func() { closeExports(deadlines(), log, exports...) })
 	defer finishExports()
 	if err := plan.checkFiles(c.Context, env); err != nil {
 		return err
@@ -148,7 +148,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	stopDrainLog()
 	log.Info("pod stopped", slog.String("pod", plan.options.Name))
 	deadlines().LimitClose(store)
-	env.FlushLogBy(deadlines().Log)
+	env.FlushLogBy(time.Now().Add(deadlines().Log.Left()))
 	return errors.Join(err, writer.Close(), store.Close())
 }
 

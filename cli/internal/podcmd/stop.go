@@ -26,7 +26,7 @@ func closeExports(deadlines *shutdown.Deadlines, log *slog.Logger, exports ...ex
 		}()
 	}
 
-	ctx, cancel := context.WithDeadline(context.Background(), deadlines.Exports)
+	ctx, cancel := context.WithTimeout(context.Background(), deadlines.Exports.Left())
 	defer cancel()
 	for i, e := range exports {
 		select {

@@ -17,7 +17,7 @@ func TestExportThatHangsIsAbandonedAndNamed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		began := time.Now()
-		closeExports(new(shutdown.From(began, 0)), slog.New(slog.NewTextHandler(&out, nil)),
+		closeExports(shutdown.Begin(0), slog.New(slog.NewTextHandler(&out, nil)),
 			export{"archive", func() { <-t.Context().Done() }},
 			export{"traces", func() { <-time.After(5 * time.Second) }})
 		if took := time.Since(began); took >= shutdown.Overhead {

@@ -26,12 +26,12 @@ func (pod *Pod) drain(deadlines *shutdown.Deadlines) error {
 
 	stored := func(now clock.Reading) bool { return pod.session.drain.passed(now) && pod.allStored() }
 	idle := func(now clock.Reading) bool { return stored(now) && pod.runner.Idle() }
-	if err := pod.waitFor(deadlines.Handlers, idle); err == nil || errors.Is(err, errs.ErrClosed) {
+	if err := pod.waitFor(deadlines.Handlers.Left(), idle); err == nil || errors.Is(err, errs.ErrClosed) {
 		return err
 	}
 
 	cancelled := pod.stopAll(errs.ErrDrained)
-	err := pod.waitFor(deadlines.Outcomes, func(now clock.Reading) bool { return stored(now) && pod.runner.OnlyStuck() })
+	err := pod.waitFor(deadlines.Outcomes.Left(), func(now clock.Reading) bool { return stored(now) && pod.runner.OnlyStuck() })
 	switch {
 	case cancelled+pod.runner.Stuck().Handlers > 0 && !errors.Is(err, errs.ErrClosed):
 		return errs.ErrDrained
@@ -44,8 +44,8 @@ func (pod *Pod) drain(deadlines *shutdown.Deadlines) error {
 // abandonRuns cancels all runs after the store was closed, and waits briefly for their handlers.
 func (pod *Pod) abandonRuns(deadlines *shutdown.Deadlines) {
 	pod.stopAll(errs.ErrSessionLost)
-	limit := min(runner.AbandonAfter, time.Until(deadlines.Outcomes))
-	_ = pod.waitFor(time.Now().Add(limit), func(clock.Reading) bool { return pod.runner.Idle() })
+	limit := min(runner.AbandonAfter, deadlines.Outcomes.Left())
+	_ = pod.waitFor(limit, func(clock.Reading) bool { return pod.runner.Idle() })
 }
 
 // handoffTime returns the time at which the pod stops claiming if it starts to drain at now. This
@@ -76,13 +76,13 @@ func (pod *Pod) stopAll(cause error) (cancelled int) {
 	return cancelled
 }
 
-// errBusy is returned by waitFor when its deadline has passed.
+// errBusy is returned by waitFor when its time limit expires.
 var errBusy = errors.New("timed out while work was still in progress")
 
-// waitFor polls done on the event loop until it returns true. It returns errBusy if the deadline
-// passes first, and errs.ErrClosed if the store is closed.
-func (pod *Pod) waitFor(deadline time.Time, done func(clock.Reading) bool) error {
-	expired := time.After(time.Until(deadline))
+// waitFor polls done on the event loop until it returns true. It returns errBusy if limit expires
+// first, and errs.ErrClosed if the store is closed.
+func (pod *Pod) waitFor(limit time.Duration, done func(clock.Reading) bool) error {
+	deadline := time.After(limit)
 	for {
 		finished := false
 		pod.loop.Call(func(now clock.Reading) { finished = done(now) })
@@ -90,7 +90,7 @@ func (pod *Pod) waitFor(deadline time.Time, done func(clock.Reading) bool) error
 			return nil
 		}
 		select {
-		case <-expired:
+		case <-deadline:
 			return errBusy
 		case err := <-pod.fatal:
 			return err

@@ -106,13 +106,13 @@ func (pod *Pod) Run(ctx context.Context) error {
 	case <-ctx.Done():
 	case err = <-pod.fatal:
 	}
-	deadlines := shutdown.From(time.Now(), pod.opts.Drain)
-	defer time.AfterFunc(time.Until(deadlines.Pod), cancelBase).Stop() // no store call outlasts base
+	deadlines := shutdown.Begin(pod.opts.Drain)
+	defer time.AfterFunc(deadlines.Pod.Left(), cancelBase).Stop() // no store call outlasts base
 	if err == nil {
-		err = pod.drain(&deadlines)
+		err = pod.drain(deadlines)
 	}
 	if errors.Is(err, errs.ErrClosed) {
-		pod.abandonRuns(&deadlines)
+		pod.abandonRuns(deadlines)
 	}
 
 	stopFinder()

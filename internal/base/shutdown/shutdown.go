@@ -11,54 +11,60 @@ import (
 // Overhead is the longest time that a shutdown takes beyond the drain timeout.
 const Overhead = 10 * time.Second
 
-// Deadlines holds the times at which the steps of a shutdown give up. A step that ends early leaves
-// its time to the later ones.
-type Deadlines struct {
-	Handlers time.Time // the pod cancels the remaining handlers
-	Outcomes time.Time // the pod stops waiting for the store to save their outcomes
-	Pod      time.Time // the pod cancels all store calls, including the end of its session
-	Exports  time.Time // the command stops waiting for its archive, traces and HTTP requests
-	Store    time.Time // a Raft member stops waiting for other pods, and stops trying to leave
-	Log      time.Time // the command stops waiting for the reader of its log
+// A Deadline is the time at which a step of a shutdown gives up.
+type Deadline struct{ at time.Time }
 
-	listener time.Time
+// Left returns the time until the deadline, which is negative once it has passed.
+func (d Deadline) Left() time.Duration { return time.Until(d.at) }
+
+// Deadlines holds the deadlines of one shutdown. A step that ends early leaves its time to the later ones.
+type Deadlines struct {
+	Handlers Deadline // the pod cancels the remaining handlers
+	Outcomes Deadline // the pod stops waiting for the store to save their outcomes
+	Pod      Deadline // the pod cancels all store calls, including the end of its session
+	Exports  Deadline // the command stops waiting for its archive, traces and HTTP requests
+	Log      Deadline // the command stops waiting for the reader of its log
+
+	listener Deadline // see ForListener
+	store    Deadline // see LimitClose
 }
 
-// From returns the deadlines of a shutdown that begins at start. A negative drain counts as zero.
-func From(start time.Time, drain time.Duration) Deadlines {
-	drained := start.Add(max(drain, 0))
-	return Deadlines{
-		Handlers: drained,
-		listener: drained.Add(5 * time.Second), // a cancelled handler has this long to return
-		Outcomes: drained.Add(7 * time.Second),
-		Pod:      drained.Add(7500 * time.Millisecond),
-		Exports:  drained.Add(8500 * time.Millisecond),
-		Store:    drained.Add(9 * time.Second),
-		Log:      drained.Add(9500 * time.Millisecond),
+// Begin returns the deadlines of a shutdown that begins now. A negative drain counts as zero.
+func Begin(drain time.Duration) *Deadlines {
+	drained := time.Now().Add(max(drain, 0))
+	after := func(d time.Duration) Deadline { return Deadline{drained.Add(d)} }
+	return &Deadlines{
+		Handlers: after(0),
+		listener: after(5 * time.Second), // a cancelled handler has this long to return
+		Outcomes: after(7 * time.Second),
+		Pod:      after(7500 * time.Millisecond),
+		Exports:  after(8500 * time.Millisecond),
+		store:    after(9 * time.Second),
+		Log:      after(9500 * time.Millisecond),
 	}
 }
 
 // Watch returns a function that returns the deadlines of a shutdown. The shutdown begins when ctx
 // ends, or at the first call if that is earlier.
-func Watch(ctx context.Context, drain time.Duration) func() Deadlines {
-	begin := sync.OnceValue(func() Deadlines { return From(time.Now(), drain) })
+func Watch(ctx context.Context, drain time.Duration) func() *Deadlines {
+	begin := sync.OnceValue(func() *Deadlines { return Begin(drain) })
 	stop := context.AfterFunc(ctx, func() { begin() })
-	return func() Deadlines {
+	return func() *Deadlines {
 		stop()
 		return begin()
 	}
 }
 
 // ForListener returns how long the event listener may still take after the pod has stopped.
-func (d Deadlines) ForListener() time.Duration {
+func (d *Deadlines) ForListener() time.Duration {
 	const least = 500 * time.Millisecond // for the events of a pod that has used all of its time
-	return max(least, time.Until(d.listener))
+	return max(least, d.listener.Left())
 }
 
 // LimitClose tells a store how much time is left for its Close method. Only a store whose Close
 // waits for other processes needs to know.
-func (d Deadlines) LimitClose(store any) {
+func (d *Deadlines) LimitClose(store any) {
 	if s, ok := store.(interface{ LimitClose(limit time.Duration) }); ok {
-		s.LimitClose(time.Until(d.Store))
+		s.LimitClose(d.store.Left())
 	}
 }
