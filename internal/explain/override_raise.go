@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
+
+// raiseTimeout limits the reads for the comparison, because an override is often urgent.
+const raiseTimeout = 5 * time.Second
 
 // A LimitReader reads the limits and rates that an override can replace.
 type LimitReader interface {
@@ -25,6 +29,8 @@ func RaiseWarnings(ctx context.Context, s LimitReader, o *core.Override) (warnin
 	if o.Limit <= 0 && o.Rate.Per <= 0 {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, raiseTimeout)
+	defer cancel()
 	old, err := readReplaced(ctx, s, o)
 	for _, v := range old.limits {
 		if v.limit > 0 && o.Limit > v.limit {

@@ -162,3 +162,22 @@ func TestRaiseWarningsReportAnUnknownValue(t *testing.T) {
 	checkWarnings(t, RaiseWarnings(t.Context(), crowdedStore{taskErr: errors.New("no reply")}, o), "unknown (no reply)")
 	checkWarnings(t, RaiseWarnings(t.Context(), crowdedStore{}, o), "unknown (none of the first 10000 jobs")
 }
+
+// A stalledStore responds to no read of the overrides.
+type stalledStore struct{ crowdedStore }
+
+func (stalledStore) Maintenance(ctx context.Context) (core.Maintenance, error) {
+	<-ctx.Done()
+	return core.Maintenance{}, ctx.Err()
+}
+
+func TestRaiseWarningsLeaveTimeForTheOverride(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		request, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		checkWarnings(t, RaiseWarnings(request, stalledStore{}, &core.Override{Group: "g", Limit: 2}), "which is unknown")
+		if request.Err() != nil {
+			t.Error("the comparison has used all of the request's time")
+		}
+	})
+}
