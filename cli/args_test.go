@@ -127,10 +127,10 @@ func FuzzNormalize(f *testing.F) {
 func TestBadValuesNameTheFlagAndTheRemedy(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string][]string{
-		"job add x --every five":         {`--every: "five" is not a duration; use a value such as 30s, 1h30m or 250ms`},
-		"job add x --every=5":            {`--every: "5" is not a duration; use a value such as 30s, 1h30m or 250ms; for seconds, write 5s`},
+		"job add x --every five":         {`--every: "five" is not a duration; use a value such as 250ms, 30s, 1h30m or 7d`},
+		"job add x --every=5":            {`--every: "5" is not a duration; use a value such as 250ms, 30s, 1h30m or 7d; for seconds, write 5s`},
 		"job add x --every 1M":           {`--every: "1M" is not a duration`},
-		"job add x --timeout 7d3":        {`--timeout: "7d3" is not a duration; use a value such as 30s, 1h30m or 250ms`},
+		"job add x --timeout 7d3":        {`--timeout: "7d3" is not a duration; use a value such as 250ms, 30s, 1h30m or 7d`},
 		"job add x --keep many":          {`--keep: "many" is not a whole number; use a value such as 3`},
 		"job add x --revision -1":        {`--revision: "-1" is not a non-negative whole number; use a value such as 3`},
 		"job add x --retry-jitter half":  {`--retry-jitter: "half" is not a number; use a value such as 0.5`},

@@ -23,7 +23,7 @@ type Options struct {
 	Concurrency int           // maximum number of concurrent handlers, apart from those that receive notifications; 1 to 100,000; default: 256
 	Queues      []string      // queues whose jobs this pod runs; default: only "default"
 	SessionTTL  time.Duration // time without heartbeats after which other pods take over, 1s to 10m; default: 10s
-	Drain       time.Duration // how long Run waits for handlers at shutdown, which can take 10s longer in all; default: 30s; negative means no wait
+	Drain       time.Duration // how long Run waits for handlers at shutdown; default: 30s; negative means no wait; see [Scheduler.Run] for the total
 
 	Labels map[string]string // up to 32 pod labels, which [Job.EveryPod] can select
 

@@ -157,11 +157,11 @@ func (s *Scheduler) Epoch() string {
 //   - It cancels the remaining handlers, gives them five seconds to return, stores the outcomes and
 //     ends the session.
 //
-// The rest of Run and the store's Close together take at most Drain plus ten seconds. That holds even
-// if handlers ignore their cancellation, [Options.OnEvent] is slow, or the store does not respond.
-// Such a handler or listener can still be running when Run returns.
+// From the end of ctx, Run and the Close of a built-in store together take at most Drain plus ten
+// seconds. That holds even if handlers ignore their cancellation, [Options.OnEvent] is slow, or the
+// store does not respond. Such a handler or listener can still be running when Run returns.
 //
-// After the shutdown, Run returns one of these results:
+// After the shutdown, Run returns one of these results, or an error that matches the last two:
 //   - nil if all handlers finished.
 //   - [ErrDrained] if some handlers were cancelled or are still stuck.
 //   - [ErrUncertain] if the last outcomes could not be written to the store.

@@ -107,6 +107,9 @@ func checkShutdown(c *clustertest.Cluster, faults shutdownFaults, drain time.Dur
 	if !errors.Is(err, core.ErrDrained) || store.limit < time.Second || overhead+store.limit > 10*time.Second {
 		t.Errorf("Run returned %v, %v after the drain, and left %v for Close", err, overhead, store.limit)
 	}
+	if errors.Is(err, core.ErrUncertain) != (faults&deadStore != 0) {
+		t.Errorf("Run returned %v, which must match ErrUncertain only if the store is dead", err)
+	}
 	if faults&deadStore == 0 && overhead > 6*time.Second {
 		t.Errorf("Run returned %v after the drain, although the store responds", overhead)
 	}

@@ -88,10 +88,6 @@ type Store interface {
 
 	// Close releases the resources that were acquired when the store was opened. Closing a store
 	// does not end any session.
-	//
-	// Close must return within a second, even if the server does not respond. A store that needs longer
-	// must have a method LimitClose(time.Duration), through which [Scheduler.Run] passes the time that
-	// is left of the shutdown.
 	Close() error
 }
 

@@ -59,7 +59,8 @@ type Task struct {
 	// an outcome, even while it waits for a retry. It needs a Group, whose limit is then 1.
 	//
 	// If one Enqueue returns before another begins, and neither sets a future At, their tasks run in
-	// that order, even if the clients' clocks differ. This costs one or two more round trips.
+	// that order, even if the clients' clocks differ. The same holds for tasks with the same At. Each
+	// ordered task costs one or two more round trips, also in EnqueueAll.
 	Ordered bool `json:"ordered,omitempty"`
 
 	// Discard removes the payload and the outcome as soon as the task has succeeded. Only a small

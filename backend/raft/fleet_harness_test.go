@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -21,12 +22,30 @@ import (
 type embeddedFleet struct {
 	t        *testing.T
 	log      *slog.Logger
+	warnings lockedBuffer // of the stores
 	drain    time.Duration
 	expected []error // the errors that Run may return
 	settings []Settings
 	stores   []*Store
 	pods     []*core.Scheduler
 	stop     []func() // drains the pod and closes its store
+}
+
+type lockedBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
 }
 
 func startEmbedded(t *testing.T, members []Settings, work core.Handler) *embeddedFleet {
@@ -49,16 +68,17 @@ func newEmbedded(t *testing.T, network transport.Network, members []Settings) *e
 		t: t, log: slog.New(slog.NewTextHandler(t.Output(), nil)), drain: time.Minute,
 		stores: make([]*Store, size), pods: make([]*core.Scheduler, size), stop: make([]func(), size),
 	}
+	storeLog := slog.New(slog.NewMultiHandler(f.log.Handler(), slog.NewTextHandler(&f.warnings, &slog.HandlerOptions{Level: slog.LevelWarn})))
 	var hosts []string
 	for i := range members {
 		hosts = append(hosts, fmt.Sprint("127.0.0.1:", 7001+i))
 	}
 	for i, s := range members {
-		s.Hosts, s.Logger, s.network = hosts, f.log, network
+		s.Hosts, s.Logger, s.network = hosts, storeLog, network
 		s.Listen, s.Advertise, s.disk = hosts[i], hosts[i], storage.NewMemory(fmt.Sprint("member", i))
 		f.settings = append(f.settings, s)
 	}
-	f.settings = append(f.settings, Settings{Hosts: hosts, Logger: f.log, network: network})
+	f.settings = append(f.settings, Settings{Hosts: hosts, Logger: storeLog, network: network})
 	return f
 }
 

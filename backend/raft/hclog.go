@@ -17,12 +17,12 @@ type hclogger struct{ log *slog.Logger }
 var _ hclog.Logger = hclogger{}
 
 // noisyMessages are logged by hashicorp/raft on every attempt to contact an unreachable member,
-// or when this member closes its connections. They are lowered to debug level, because the leader
-// reports an unreachable member once.
+// after a leadership transfer, or when this member closes its connections. They are lowered to debug
+// level, because this package reports an unreachable member and a new leader once.
 var noisyMessages = []string{ //nolint:gochecknoglobals // constant
 	"failed to heartbeat to", "failed to appendEntries to", "failed to contact", "failed to make requestVote RPC",
 	"failed to get conn", "failed to pipeline appendEntries to", "failed to decode incoming command",
-	"failed to flush response", "failed to accept connection",
+	"failed to flush response", "failed to accept connection", "peer has newer term, stopping replication",
 }
 
 func (h hclogger) Log(level hclog.Level, msg string, args ...any) {

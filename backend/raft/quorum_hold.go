@@ -26,7 +26,13 @@ const (
 // holdQuorum delays the shutdown of a voter while the quorum depends on it and pods still have
 // outcomes to write. It returns at once if the other voters form a quorum, as in a rolling restart.
 func (n *node) holdQuorum(pods *podWatch) {
-	if serving := n.awaitPods(pods, holdRule{forBusy: holdForRuns, forAll: true}); len(serving) > 0 {
+	serving := n.awaitPods(pods, holdRule{forBusy: holdForRuns, forAll: true})
+	switch {
+	case len(serving) == 0:
+	case n.ctx.Err() != nil:
+		n.log.Warn("the time for the shutdown has run out, so this member breaks the quorum before other pods have stored their outcomes; "+
+			"restart this member, and give it a drain timeout as long as theirs", slog.Any("pods", serving))
+	default:
 		n.log.Warn("stopping this member breaks the quorum while other pods are serving; restart this member before stopping them, or their outcomes are lost",
 			slog.Any("pods", serving))
 	}

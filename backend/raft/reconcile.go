@@ -183,7 +183,7 @@ func (n *node) recordPing(s hraft.Server, p ping, ok bool, begin time.Time) { //
 	_, addr := membership.SplitAddr(s.Address)
 	if !ok {
 		entry.reachable, entry.replication = false, stallDetector{}
-		if silent := now.Sub(entry.lastContact); silent > staleAfter && !entry.warned {
+		if silent := now.Sub(entry.lastContact); silent > staleAfter && !entry.warned && !n.stopping.Load() {
 			entry.warned = true
 			n.log.Warn("member is unreachable", slog.String("silent", string(s.ID)), slog.String("at", addr), slog.Duration("for", silent.Round(time.Millisecond)))
 		}

@@ -1,12 +1,10 @@
 package raft
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
-	"sync"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -92,10 +90,12 @@ func TestPivotalMemberStopsInTime(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startWithStuckHandlers(t, testutil.NewPipeNetwork(), threeMembers(true))
 		defer f.stopAll(0)
-		f.runOn(1)
 		f.runOn(2)
 		f.stopInTime(0)
 		f.stopInTime(1)
+		if log := f.warnings.String(); !strings.Contains(log, "a drain timeout as long as theirs") {
+			t.Errorf("the warnings lack the remedy:\n%s", log)
+		}
 	})
 }
 
@@ -115,28 +115,15 @@ func TestPivotalMemberLeavesEvenIfItsPodHasUsedMostOfTheTime(t *testing.T) {
 	})
 }
 
-type lockedBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
 func TestCleanStartAndStopLogNoWarning(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		var warnings lockedBuffer
 		f := newEmbedded(t, testutil.NewPipeNetwork(), threeMembers(true))
 		for i := range f.settings {
-			f.settings[i].Logger = slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 			f.settings[i].Election = time.Second // the first election outlasts a few join requests
 		}
 		f.start(slowWork)
 		f.stopAll(0)
-		if text := warnings.text.String(); text != "" {
+		if text := f.warnings.String(); text != "" {
 			t.Errorf("the members have logged:\n%s", text)
 		}
 	})

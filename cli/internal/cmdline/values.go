@@ -22,7 +22,7 @@ func checkValue(f cli.Flag, g flagArg) error {
 	switch f.(type) {
 	case *cli.DurationFlag:
 		_, err = time.ParseDuration(value) // expandDays has rewritten any days and weeks
-		remedy = "is not a duration; use a value such as 30s, 1h30m or 250ms" + unitHint(value)
+		remedy = "is not a duration; use a value such as 250ms, 30s, 1h30m or 7d" + unitHint(value)
 	case *cli.IntFlag:
 		_, err = strconv.ParseInt(value, 0, strconv.IntSize)
 		remedy = "is not a whole number; use a value such as 3"

@@ -55,7 +55,7 @@ func Set(env *cmdutil.Env, c *cli.Context, o *core.Override) (err error) {
 			return err
 		}
 		r.Warnings = append(explain.OverrideWarnings(o, ignoredBy, r.Overrides), raised...)
-		if warning := checkName(ctx, s, o); warning != "" {
+		if warning := checkName(ctx, s, o); warning != "" && len(raised) == 0 { // an old value shows that the name is right
 			r.Warnings = append(r.Warnings, warning)
 		}
 		return r.print(env, c)

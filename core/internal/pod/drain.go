@@ -32,13 +32,19 @@ func (pod *Pod) drain(deadlines *shutdown.Deadlines) error {
 
 	cancelled := pod.stopAll(errs.ErrDrained)
 	err := pod.waitFor(deadlines.Outcomes.Left(), func(now clock.Reading) bool { return stored(now) && pod.runner.OnlyStuck() })
-	switch {
-	case cancelled+pod.runner.Stuck().Handlers > 0 && !errors.Is(err, errs.ErrClosed):
-		return errs.ErrDrained
-	case errors.Is(err, errBusy):
-		return fmt.Errorf("the pod is stopping, but the store did not confirm that it saved the last run outcomes: %w", errs.ErrUncertain)
+	if errors.Is(err, errs.ErrClosed) {
+		return err
 	}
-	return err
+	if err != nil {
+		err = fmt.Errorf("the pod is stopping, but the store did not confirm that it saved the last run outcomes: %w", errs.ErrUncertain)
+	}
+	switch {
+	case cancelled+pod.runner.Stuck().Handlers == 0:
+		return err
+	case err == nil:
+		return errs.ErrDrained
+	}
+	return fmt.Errorf("%w; %w", errs.ErrDrained, err)
 }
 
 // abandonRuns cancels all runs after the store was closed, and waits briefly for their handlers.

@@ -48,6 +48,7 @@ const (
 	EventRepeated // package core derives it from the other events
 	EventStuck
 	EventSuspect
+	EventDropped // package core reports it for its own queue
 )
 
 // A Listener receives events.
