@@ -80,7 +80,7 @@ const laneRequests = `200 POST /task-batches {"tasks":[{"handler":"log","id":"b"
 `
 
 // overrideRequests use the routes that version 0.5.0 added.
-const overrideRequests = `200 PUT /groups/db/override {"limit":2,"reason":"campaign"}
+const overrideRequests = `200 PUT /groups/db/override {"limit":1,"reason":"campaign"}
 200 PUT /queues/none/override {"rate":"50/1s"}
 200 GET /task-groups
 200 GET /maintenance
