@@ -37,7 +37,7 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	address := cmp.Or(os.Getenv("BELFRY_BACKEND"), os.Getenv("REDIS_URL"))
+	address := cmp.Or(os.Getenv("REDIS_URL"), os.Getenv("BELFRY_BACKEND"))
 	if address == "" {
 		return errors.New("BELFRY_BACKEND is not set; set BELFRY_BACKEND=redis://localhost:6379/0")
 	}
