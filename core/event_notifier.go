@@ -76,7 +76,8 @@ func (n *notifier) flush() {
 	}
 }
 
-// start delivers events in the background. The result ends that within the given time.
+// start delivers events in the background. The returned function delivers the remaining events, and
+// drops those that the listener cannot take within limit.
 func (n *notifier) start() (stop func(limit time.Duration)) {
 	stopping, expired, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() {

@@ -30,7 +30,7 @@ type eventQueue struct {
 
 	dropped   int           // events that no EventDropped has reported yet
 	firstDrop time.Time     // when the first of those happened
-	reportAt  time.Duration // from when the next EventDropped passes the waiting events
+	reportAt  time.Duration // from when the next EventDropped goes ahead of the waiting events
 
 	total    int // all dropped events
 	warnedOf int // the total in the latest warning
@@ -76,8 +76,8 @@ func (q *eventQueue) countDropped(event *Event) {
 	q.total++
 }
 
-// pop removes the next event, and returns nil if there is none. An EventDropped passes the waiting
-// events, because a slow listener would otherwise learn of the loss hours later.
+// pop removes the next event, and returns nil if there is none. An EventDropped goes ahead of the
+// waiting events, because a slow listener would otherwise learn of the loss hours later.
 func (q *eventQueue) pop() *Event {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -161,7 +161,8 @@ func (s *Scheduler) Epoch() string {
 // seconds. That holds even if handlers ignore their cancellation, [Options.OnEvent] is slow, or the
 // store does not respond. Such a handler or listener can still be running when Run returns.
 //
-// After the shutdown, Run returns one of these results, or an error that matches the last two:
+// After the shutdown, Run returns one of these results. One error can match both ErrDrained and
+// ErrUncertain.
 //   - nil if all handlers finished.
 //   - [ErrDrained] if some handlers were cancelled or are still stuck.
 //   - [ErrUncertain] if the last outcomes could not be written to the store.

@@ -132,8 +132,8 @@ func (s *Store) Addr() string {
 //
 // If the cluster would lose its quorum without this member, Close first waits for the other pods to
 // stop. It waits for as long as any pod is draining (finishing its runs before shutdown). If no pod
-// is draining, it waits at most 20 seconds. After Run, Close stops waiting in time to keep the bound
-// that Run documents.
+// is draining, it waits at most 20 seconds. If a pod has run on this member, Close stops waiting
+// in time to keep the shutdown within the bound that [core.Scheduler.Run] documents.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	if s.closed {

@@ -8,7 +8,8 @@ import (
 	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
-// An export is a part of the command that has work left when the pod has stopped.
+// An export is a part of the command that must still send data after the pod has stopped, such as
+// the archive or the trace exporter.
 type export struct {
 	name  string
 	close func()
