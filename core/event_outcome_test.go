@@ -185,8 +185,9 @@ func TestTimeoutsMatchDeadlineExceeded(t *testing.T) {
 		}
 		return ctx.Err()
 	}
-	ignore := func(ctx context.Context, run core.Run) error {
-		return clustertest.SlowJob(run.Job, 15*time.Second)(ctx, run)
+	ignore := func(context.Context, core.Run) error {
+		clustertest.AdvanceTime(15 * time.Second)
+		return nil
 	}
 	snooze := func(context.Context, core.Run) error { return core.Snooze(time.Hour) }
 	for name, test := range map[string]struct {

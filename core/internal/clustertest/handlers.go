@@ -10,13 +10,13 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 )
 
-// SlowJob makes the runs of one job take d.
+// SlowJob makes the runs of one job take d, unless they are cancelled.
 func SlowJob(id string, d time.Duration) core.Handler {
-	return func(_ context.Context, run core.Run) error {
+	return func(ctx context.Context, run core.Run) error {
 		if run.Job == id {
-			<-time.After(d)
+			clock.Sleep(ctx, d)
 		}
-		return nil
+		return ctx.Err()
 	}
 }
 
