@@ -79,8 +79,12 @@ HEAVY_TESTS := ^TestHeavy_
 CI_TIER := -skip '$(RELEASE_TESTS)|$(HEAVY_TESTS)'
 RELEASE_TIER := -run '$(RELEASE_TESTS)'
 
+# The timeout only detects a hang. Go's default of 10 minutes is too short, because a large package
+# can take that long while the other CI stages share the processors.
+HANG_TIMEOUT := -timeout 25m
+
 # gotestsum lists failed and skipped tests at the end. `make lint` runs vet.
-RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -parallel 3 -timeout 25m
+RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -parallel 3 $(HANG_TIMEOUT)
 
 # go test succeeds if its pattern matches no test. This filter of its output fails instead.
 FAIL_WITHOUT_TESTS := awk '{ print } /no tests to run|no test files/ { missing = 1 } END { exit missing }'
@@ -106,11 +110,11 @@ packages-with = $$(cd $(1) && go list -f '{{ .Dir }}' ./... | while read -r dir;
 
 .PHONY: short
 short: ## unit tests and step scripts; starts no server
-	@$(test-env); go test -short -vet=off -skip '$(RELEASE_TESTS)' ./...
+	@$(test-env); go test -short -vet=off $(HANG_TIMEOUT) -skip '$(RELEASE_TESTS)' ./...
 
 .PHONY: test
 test: setup short ## short, then the store contract on real Redis, etcd and Raft, and a short four-pod run
-	@$(test-env); BELFRY_REQUIRE=redis,etcd go test -vet=off -p 3 -parallel 3 -run '^TestContract(SingleNode)?$$' ./backend/{redis,etcd,raft} | \
+	@$(test-env); BELFRY_REQUIRE=redis,etcd go test -vet=off -p 3 -parallel 3 $(HANG_TIMEOUT) -run '^TestContract(SingleNode)?$$' ./backend/{redis,etcd,raft} | \
 		$(FAIL_WITHOUT_TESTS)
 	go run ./cli/belfry demo --every 1s --for 5s --wait 2m --http ""
 
@@ -165,14 +169,14 @@ test-all: test test-race test-system simulate test-topologies test-long test-hea
 
 .PHONY: test-one
 test-one: ## the top-level test TEST of PACKAGE with the race detector, such as PACKAGE=./backend/redis TEST=TestContract
-	@$(test-env); go test -C $(PACKAGE) -race -vet=off -count=1 -parallel 3 -timeout 25m -run '^$(TEST)$$' . | $(FAIL_WITHOUT_TESTS)
+	@$(test-env); go test -C $(PACKAGE) -race -vet=off -count=1 -parallel 3 $(HANG_TIMEOUT) -run '^$(TEST)$$' . | $(FAIL_WITHOUT_TESTS)
 
 $(GOTESTSUM):
 	GOBIN=$(@D) go install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
 
 .PHONY: test-postgres
 test-postgres: ## release tier: the PostgreSQL example module, with the race detector
-	cd examples/postgres && go vet ./... && go test -race -shuffle=on -timeout 25m ./...
+	cd examples/postgres && go vet ./... && go test -race -shuffle=on $(HANG_TIMEOUT) ./...
 
 .PHONY: test-manifests
 test-manifests: ## release tier: the Helm chart and the Kubernetes manifests
@@ -247,7 +251,7 @@ simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft cluster
 
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
-	go test -tags belfrysim -vet=off ./core/... -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$'
+	go test -tags belfrysim -vet=off $(HANG_TIMEOUT) ./core/... -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$'
 	go test -C test -tags belfrysim -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
 
 .PHONY: soak
@@ -393,7 +397,7 @@ bench-peers: ## run the benchmark workload on other Go schedulers, with PEERS_FL
 
 .PHONY: test-peers
 test-peers: ## release tier: the benchmark module for other schedulers
-	cd bench/peers && go vet ./... && go test -shuffle=on -timeout 25m ./...
+	cd bench/peers && go vet ./... && go test -shuffle=on $(HANG_TIMEOUT) ./...
 
 .PHONY: microbench
 microbench: ## benchmark the hot functions and the Redis script, with allocation counts
