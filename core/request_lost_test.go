@@ -318,7 +318,7 @@ func allowedRuns(task *core.Task, result core.Enqueued, err error) (least, most 
 
 // Clients with erratic connections enqueue tasks, while another client deletes some of them. Each call
 // has its own payload, whose runs must agree with the call's result.
-func TestLostResponsesNeverRepeatATask(t *testing.T) {
+func TestHeavy_LostResponsesNeverRepeatATask(t *testing.T) {
 	const seeds, calls = 4, 200
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -91,7 +91,7 @@ func runTies(c *clustertest.Cluster, n int, delay time.Duration) int {
 	return int(entries.Load())
 }
 
-func TestTasksWithOneStartTimeKeepTheirOrder(t *testing.T) {
+func TestHeavy_TasksWithOneStartTimeKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) { runTies(c, 4500, 5*time.Second) })
 }

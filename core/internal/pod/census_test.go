@@ -55,7 +55,7 @@ func TestCensusRecountsJobsStoredAtTheStartOfAPass(t *testing.T) {
 }
 
 // A parallel backfill uses every worker. The census must still count the jobs.
-func TestCensusDuringAParallelBackfill(t *testing.T) {
+func TestHeavy_CensusDuringAParallelBackfill(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Start(core.Options{Concurrency: 4}, clustertest.SlowJob("report", time.Minute))
 		c.PutUsers(0, core.MaxSurvey+1)

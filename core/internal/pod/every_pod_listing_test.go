@@ -36,9 +36,9 @@ func onEveryPod(id string, schedule core.Schedule) core.Job {
 	return core.Job{ID: id, Handler: "work", Schedule: schedule, EveryPod: core.AllPods}
 }
 
-// TestRequestedRunReachesANewPod acts like a deployment script, which runs a job as soon as the new
+// TestHeavy_RequestedRunReachesANewPod acts like a deployment script, which runs a job as soon as the new
 // pod is ready. The large fleet reads its sessions from the roster.
-func TestRequestedRunReachesANewPod(t *testing.T) {
+func TestHeavy_RequestedRunReachesANewPod(t *testing.T) {
 	requests := map[string]func(c *clustertest.Cluster, id string){
 		"manual": func(c *clustertest.Cluster, id string) {
 			c.Put(onEveryPod(id, core.Manual()))

@@ -15,7 +15,7 @@ import (
 
 // Pods rarely read the due index while nothing is due. Jobs that become due during an idle period
 // still start on time.
-func TestIdlePeriod(t *testing.T) {
+func TestHeavy_IdlePeriod(t *testing.T) {
 	for name, deaf := range map[string]bool{"with notifications": false, "announcements are lost": true} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
