@@ -10,20 +10,21 @@ import (
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 // A pausingBuffer blocks the writer of a matching line until resume is closed. The line can be read
 // in the meantime.
 type pausingBuffer struct {
-	syncBuffer
+	syncbuf.Buffer
 
 	after  *regexp.Regexp
 	resume <-chan struct{}
 }
 
 func (p *pausingBuffer) Write(line []byte) (int, error) {
-	n, err := p.syncBuffer.Write(line)
+	n, err := p.Buffer.Write(line)
 	if p.after.Match(line) {
 		<-p.resume
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 )
 
 // A stallingStore stalls once at the first write of a demo job, like a busy machine.
@@ -56,7 +57,7 @@ func TestDemoCounts(t *testing.T) {
 				open := func(context.Context, string) (core.Store, error) {
 					return stallingStore{store.Connect(), stalled, c.before, c.after}, nil
 				}
-				var out syncBuffer
+				var out syncbuf.Buffer
 				args := []string{"demo", "--backend", "test://demo", "--every", "1s", "--for", "5s", "--http", "", "--evidence", t.TempDir()}
 				code := Main(t.Context(), args, Config{Backends: backend.Openers{"test": open}, Stdout: &out, Stderr: &out})
 				if code != ExitOK || !stalled.Load() || !strings.Contains(out.String(), c.want) {

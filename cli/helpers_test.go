@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/belfry-io/belfry/backend/all"
@@ -83,22 +82,4 @@ func mustRun(t *testing.T, url string, args ...string) string {
 func awaitLog(t *testing.T, p *proctest.Pod, text string) {
 	t.Helper()
 	waitfor.Condition(t, p.Name+" logs "+text, func() bool { return strings.Contains(p.Output(), text) })
-}
-
-// A syncBuffer is a buffer that is safe to read while a pod writes to it.
-type syncBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *syncBuffer) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *syncBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -23,7 +24,7 @@ func TestPodServesHTTP(t *testing.T) {
 	t.Parallel()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	log, ended := &syncBuffer{}, make(chan int, 1)
+	log, ended := &syncbuf.Buffer{}, make(chan int, 1)
 	go func() {
 		ended <- Main(ctx, []string{"pod", "--backend", "memory", "--http", ":0", "--no-exec"}, Config{
 			Backends: all.Openers(), Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: log,

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 )
 
 // A virtualFleet runs commands against in-memory pods in virtual time.
@@ -47,7 +48,7 @@ func (f *virtualFleet) run(code int, command string, texts ...string) string {
 func (f *virtualFleet) runArgs(code int, args []string, texts ...string) string {
 	f.t.Helper()
 	command := strings.Join(args, " ")
-	var out syncBuffer
+	var out syncbuf.Buffer
 	open := func(context.Context, string) (core.Store, error) { return f.store.Connect(), nil }
 	got := Main(f.t.Context(), args, Config{
 		Backends: backend.Openers{"test": open, "memory": open}, Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out,

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 )
 
 // A starvingStore hides all due jobs from its pod, whose session stays alive.
@@ -45,7 +46,7 @@ func testSpread(t *testing.T, workload func(belfry func(command string), dir str
 					}
 					return store.Connect(), nil
 				}
-				var out syncBuffer
+				var out syncbuf.Buffer
 				config := Config{Backends: backend.Openers{"test": open}, Stdout: &out, Stderr: &out}
 				workload(func(command string) { code.Store(int64(Main(t.Context(), strings.Fields(command), config))) }, t.TempDir())
 				if text := out.String(); int(code.Load()) != c.code || !strings.Contains(text, c.want) || !strings.Contains(text, "No trigger missing (30 due)") {

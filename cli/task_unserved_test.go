@@ -11,12 +11,13 @@ import (
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 )
 
 // enqueue runs "task enqueue", which must succeed, and returns its two outputs.
 func (f *virtualFleet) enqueue(args, stdin string, faults ...faultstore.Rule) (stdout, stderr string) {
 	f.t.Helper()
-	var out, errs syncBuffer
+	var out, errs syncbuf.Buffer
 	open := func(context.Context, string) (core.Store, error) {
 		return faultstore.Wrap(f.store.Connect(), faults...), nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -56,7 +57,7 @@ func runTracedJob(t *testing.T, variable string) traceResult {
 	defer server.Close()
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", server.URL)
 	jobs := `jobs: [{id: call, schedule: every 100ms, handler: http, payload: {url: "` + server.URL + `"}}]`
-	log := &syncBuffer{}
+	log := &syncbuf.Buffer{}
 	code := Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", "-"}, Config{
 		Backends: all.Openers(), Stdin: strings.NewReader(jobs), Stdout: io.Discard, Stderr: log,
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/tracing"
 	"github.com/belfry-io/belfry/web"
@@ -48,7 +49,7 @@ func TestTraceReachesTheRequestOfATask(t *testing.T) {
 	open := func(context.Context, string) (core.Store, error) { return store.Connect(), nil }
 	for _, url := range []string{"test://store", api.URL} {
 		env := map[string]string{cmdutil.EnvBackend: url, "TRACEPARENT": "00-" + traceID + "-b7ad6b7169203331-01"}
-		var errs syncBuffer
+		var errs syncbuf.Buffer
 		args := []string{"--wait", waitfor.Limit.String(), "task", "enqueue", "http", "--payload", `{"url": "` + target.URL + `"}`}
 		code := Main(t.Context(), args, Config{
 			Backends: backend.Openers{"test": open}, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: &errs,

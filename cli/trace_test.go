@@ -20,6 +20,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -65,7 +66,7 @@ func TestPodTraces(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	ended := make(chan int, 1)
-	log := &syncBuffer{}
+	log := &syncbuf.Buffer{}
 	go func() {
 		ended <- Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", file}, Config{
 			Backends: all.Openers(), Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: log,
@@ -126,7 +127,7 @@ func TestPodTracesByGRPC(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	const jobs = "jobs: [{id: bell, schedule: every 100ms, handler: log, payload: {message: ding-dong}}]"
-	log, exited := &syncBuffer{}, make(chan int, 1)
+	log, exited := &syncbuf.Buffer{}, make(chan int, 1)
 	go func() {
 		exited <- Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", "-"}, Config{
 			Backends: all.Openers(), Stdin: strings.NewReader(jobs), Stdout: io.Discard, Stderr: log,

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 )
 
 // An embeddedFleet is some members and then one client, on an in-memory network. Each runs a
@@ -22,30 +22,13 @@ import (
 type embeddedFleet struct {
 	t        *testing.T
 	log      *slog.Logger
-	warnings lockedBuffer // of the stores
+	warnings syncbuf.Buffer // of the stores
 	drain    time.Duration
 	expected []error // the errors that Run may return
 	settings []Settings
 	stores   []*Store
 	pods     []*core.Scheduler
 	stop     []func() // drains the pod and closes its store
-}
-
-type lockedBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
 }
 
 func startEmbedded(t *testing.T, members []Settings, work core.Handler) *embeddedFleet {

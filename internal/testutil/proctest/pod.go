@@ -1,15 +1,14 @@
 package proctest
 
 import (
-	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 	"github.com/belfry-io/belfry/internal/testutil/timing"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -50,7 +49,7 @@ type Pod struct {
 
 	Name string
 
-	out syncBuffer
+	out syncbuf.Buffer
 }
 
 // StartPod runs "belfry pod" with the given name and arguments. The pod is killed when the test
@@ -111,10 +110,10 @@ func (p *Pod) Disarm() { p.signal(syscall.SIGUSR2) }
 
 // Ignore stops reading the pod's output, so that the pipe fills up. [Pod.Output] blocks until
 // Listen is called.
-func (p *Pod) Ignore() { p.out.mu.Lock() }
+func (p *Pod) Ignore() { p.out.Pause() }
 
 // Listen resumes reading the pod's output after Ignore.
-func (p *Pod) Listen() { p.out.mu.Unlock() }
+func (p *Pod) Listen() { p.out.Resume() }
 
 // Output returns the pod's output so far. The output is complete once the process has exited.
 func (p *Pod) Output() string { return p.out.String() }
@@ -172,22 +171,4 @@ func (p *Pod) Wait() {
 	if p.err != nil && !p.Expected {
 		p.t.Errorf("pod %s: %v\n%s", p.Name, p.err, p.out.String())
 	}
-}
-
-// A syncBuffer is a buffer that is safe for concurrent use.
-type syncBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
-}
-
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.String()
 }

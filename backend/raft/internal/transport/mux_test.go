@@ -16,6 +16,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 )
 
 // dialAndSend connects to addr, sends data and returns the connection.
@@ -91,8 +92,8 @@ func TestMuxRefuses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var log logBuffer
-		m := NewMux(l, Security{}, log.logger())
+		var log syncbuf.Buffer
+		m := NewMux(l, Security{}, loggerOf(&log))
 		defer m.Close()
 		for _, first := range []string{"\x00", "g", "\x02", "[", "@", "\xff"} {
 			if err := expectClosed(t, dialAndSend(t, n, "a:1", first)); err != nil {
@@ -285,8 +286,8 @@ func TestMuxAcceptFails(t *testing.T) {
 		}
 		f := &failingListener{Listener: l}
 		f.errs.Store(20)
-		var log logBuffer
-		m := NewMux(f, Security{}, log.logger())
+		var log syncbuf.Buffer
+		m := NewMux(f, Security{}, loggerOf(&log))
 		began := time.Now()
 		dialAndSend(t, n, "a:1", "G")
 		c, err := m.HTTPListener().Accept()

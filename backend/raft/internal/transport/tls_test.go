@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -21,28 +20,11 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
+	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// logBuffer collects log lines.
-type logBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
-func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+func loggerOf(log *syncbuf.Buffer) *slog.Logger { return slog.New(slog.NewTextHandler(log, nil)) }
 
 func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
@@ -176,10 +158,10 @@ func TestTLSCombinations(t *testing.T) {
 		{name: "certificates at a secret", server: secret, client: files, want: []string{"certificate"}, notSent: true, log: "certificate"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			var log logBuffer
-			m, addr := startMux(t, tc.server, log.logger())
+			var log syncbuf.Buffer
+			m, addr := startMux(t, tc.server, loggerOf(&log))
 			serveOK(t, m)
-			there := NewStreamLayer(m, TCP{}, tc.server, func() membership.Identity { return membership.Identity{ID: "there", Cluster: "c"} }, addr, log.logger())
+			there := NewStreamLayer(m, TCP{}, tc.server, func() membership.Identity { return membership.Identity{ID: "there", Cluster: "c"} }, addr, loggerOf(&log))
 			defer there.Close()
 			httpErr := getOK(t, tc.client, addr)
 			raftErr := dialOnly(t, tc.client, addr)
@@ -267,8 +249,8 @@ func TestSecurityRenewal(t *testing.T) {
 		return filepath.Join(dir, name)
 	}
 	expired := ca.Sign("127.0.0.1", time.Now().Add(-time.Hour))
-	var log logBuffer
-	settings := SecurityConfig{TLSCA: put("ca", ca.File), TLSCert: put("cert", expired.Cert), TLSKey: put("key", expired.Key), Logger: log.logger()}
+	var log syncbuf.Buffer
+	settings := SecurityConfig{TLSCA: put("ca", ca.File), TLSCert: put("cert", expired.Cert), TLSKey: put("key", expired.Key), Logger: loggerOf(&log)}
 	server, err := settings.Load()
 	if err != nil {
 		t.Fatal(err)
