@@ -95,7 +95,9 @@ func (n *notifier) start() (stop func(limit time.Duration)) {
 				n.queue.drop(func(*Event) bool { return true })
 			}
 		}
-		awaitDone(n.warnOfDrops(0), limit/20)
+		if logged := n.warnOfDrops(0); logged != nil {
+			awaitDone(logged, limit/20)
+		}
 		awaitDone(done, limit/20)
 	}
 }
@@ -181,18 +183,18 @@ func (n *notifier) logPanic(err error) {
 }
 
 // warnOfDrops logs that events were dropped, unless the last warning is more recent than the given
-// time. It does so in the background, because the log handler may be the listener that hangs.
+// time. It does so in the background, because the log handler may be the listener that hangs. It
+// returns nil if no warning is due.
 func (n *notifier) warnOfDrops(after time.Duration) (logged <-chan struct{}) {
-	done := make(chan struct{})
-	total := 0
-	if !n.warning.Load() {
-		total = n.queue.warningDue(after)
+	if n.warning.Load() {
+		return nil
 	}
+	total := n.queue.warningDue(after)
 	if total == 0 {
-		close(done)
-		return done
+		return nil
 	}
 	n.warning.Store(true)
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		defer n.warning.Store(false)

@@ -5,7 +5,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
+
+	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
 // NewLogger returns a logger for the values of --log-level and --log-format. Call
@@ -36,7 +37,7 @@ func (env *Env) UseNonBlockingLog() {
 }
 
 // FlushLogBy sets the time at which Close stops waiting for a stalled reader of the non-blocking log.
-func (env *Env) FlushLogBy(deadline time.Time) { env.log.flushBy = deadline }
+func (env *Env) FlushLogBy(deadline shutdown.Deadline) { env.log.flushBy = &deadline }
 
 // reportDroppedLines arranges for log to record a warning after lines were dropped.
 func (env *Env) reportDroppedLines(log *slog.Logger) *slog.Logger {

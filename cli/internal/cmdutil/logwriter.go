@@ -4,6 +4,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
 const (
@@ -29,7 +31,7 @@ type logWriter struct {
 	onDropped func(dropped int) // called when the reader has caught up after lines were dropped
 	reporting sync.WaitGroup
 
-	flushBy time.Time // shortens the wait of close, unless it is zero
+	flushBy *shutdown.Deadline // shortens the wait of close, unless it is nil
 }
 
 // A logBatch holds lines that are passed to the underlying writer in one call.
@@ -123,8 +125,8 @@ func (w *logWriter) close() {
 		return
 	}
 	limit := logFlushTimeout
-	if !w.flushBy.IsZero() {
-		limit = max(logWriteTimeout, min(limit, time.Until(w.flushBy)))
+	if w.flushBy != nil {
+		limit = max(logWriteTimeout, min(limit, w.flushBy.Left()))
 	}
 	if batch, _ := w.add(nil); batch.wait(limit) {
 		w.reporting.Wait()

@@ -148,7 +148,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	stopDrainLog()
 	log.Info("pod stopped", slog.String("pod", plan.options.Name))
 	deadlines().LimitClose(store)
-	env.FlushLogBy(time.Now().Add(deadlines().Log.Left()))
+	env.FlushLogBy(deadlines().Log)
 	return errors.Join(err, writer.Close(), store.Close())
 }
 

@@ -35,7 +35,7 @@ func closeExports(deadlines *shutdown.Deadlines, log *slog.Logger, exports ...ex
 		case <-ctx.Done():
 		}
 		if !isClosed(closed[i]) {
-			log.Warn("the time for the shutdown has run out, so the last data may be missing; raise --drain to allow more", slog.String("closing", e.name))
+			log.Warn("the time for the shutdown has run out, so the last data may be missing; check the destination of the export, and that handlers return before --drain ends", slog.String("closing", e.name))
 		}
 	}
 }
