@@ -276,18 +276,9 @@ func (n *node) propose(ctx context.Context, k codec.Kind, body []byte) (*codec.A
 		return nil, fmt.Errorf("%w: %w", transport.ErrNotSent, err)
 	}
 	var response any
-	entry := codec.AppendEntry(nil, k, n.storeClock(), body)
-	err := n.callRaft(ctx, func() error {
-		if !n.proposals.Enter() {
-			return errTransferring
-		}
-		defer n.proposals.Leave()
-		future := n.raft.Apply(entry, enqueueTimeout) // blocks while Raft's queue is full
-		err := future.Error()
-		if err == nil {
-			response = future.Response()
-		}
-		return err //nolint:wrapcheck // classifyApplyError wraps it
+	err := n.callRaft(ctx, func() (err error) {
+		response, err = n.commit(k, body)
+		return err
 	})
 	if err != nil {
 		return nil, classifyApplyError(err)
@@ -299,6 +290,29 @@ func (n *node) propose(ctx context.Context, k codec.Kind, body []byte) (*codec.A
 	n.noteRollback(a)
 	a.Now = responseClock(a.Now, n.storeClock())
 	return a, nil
+}
+
+// commit passes an entry to Raft as part of the next group, and returns the FSM's response.
+func (n *node) commit(k codec.Kind, body []byte) (any, error) {
+	if !n.proposals.Enter() {
+		return nil, errTransferring
+	}
+	defer n.proposals.Leave()
+	entry := codec.AppendEntry(nil, k, n.storeClock(), body)
+	var future hraft.ApplyFuture
+	done := n.groups.join(func() {
+		if n.raft.State() != hraft.Shutdown { // otherwise Raft might never respond
+			future = n.raft.Apply(entry, enqueueTimeout) // blocks while Raft's queue is full
+		}
+	})
+	defer done()
+	if future == nil {
+		return nil, errShuttingDown
+	}
+	if err := future.Error(); err != nil {
+		return nil, err //nolint:wrapcheck // classifyApplyError wraps it
+	}
+	return future.Response(), nil
 }
 
 // fsmResult converts the FSM's response to a log entry into a result or an error.

@@ -63,11 +63,13 @@ func (g *gate) reopen() {
 // effect.
 var errRaftTimeout = errors.New("the Raft library did not complete the request in time")
 
+var errShuttingDown = fmt.Errorf("%w: this member is shutting down: %w", transport.ErrNotSent, core.ErrClosed)
+
 // callRaft runs fn, which calls into Raft, and waits for its result. It returns errRaftTimeout if
 // ctx ends first, and ErrNotSent if the member is shutting down and fn was not run.
 func (n *node) callRaft(ctx context.Context, fn func() error) error {
 	if !n.raftCalls.Enter() {
-		return fmt.Errorf("%w: this member is shutting down: %w", transport.ErrNotSent, core.ErrClosed)
+		return errShuttingDown
 	}
 	result := make(chan error, 1)
 	go func() {

@@ -59,6 +59,7 @@ type node struct {
 	tasks     sync.WaitGroup
 	raftCalls gate // calls into Raft that are in progress
 	proposals gate // writes that are in progress; closed during a leadership transfer
+	groups    groupCommit
 
 	closeOnce  sync.Once
 	closeLimit atomic.Pointer[time.Duration] // nil unless Store.LimitClose was called
@@ -174,6 +175,7 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 		return errors.Join(fmt.Errorf("cannot start raft in directory %s: %w", n.settings.Dir, err), wrapped.Close())
 	}
 	n.raft, n.transport = r, wrapped
+	n.groups.onPause = wrapped.PushCommitNow
 	if bootstrap {
 		err := r.BootstrapCluster(hraft.Configuration{Servers: []hraft.Server{{ID: n.id(), Address: n.raftAddr()}}}).Error()
 		if err != nil {

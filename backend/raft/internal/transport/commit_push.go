@@ -38,6 +38,9 @@ func newCommitPusher(member Member, send func(hraft.ServerID, push)) *commitPush
 // calls it after each commit.
 func (t *Transport) PushCommit() { t.pusher.committed() }
 
+// PushCommitNow is like PushCommit, for a leader that knows that no entry follows within pushDelay.
+func (t *Transport) PushCommitNow() { t.pusher.pushAll() }
+
 // sendPush ignores the result, because Raft's own requests repeat the commit index and discover a
 // later term.
 func (t *Transport) sendPush(id hraft.ServerID, p push) {
@@ -74,6 +77,14 @@ func (c *commitPusher) committed() {
 	}
 }
 
+func (c *commitPusher) pushAll() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id := range c.waiting {
+		go c.pushIfDue(id)
+	}
+}
+
 // schedule starts the delay of a push, if one is due and none is active. The caller must hold c.mu.
 func (c *commitPusher) schedule(id hraft.ServerID) {
 	if _, due := c.next(id); due && !c.active[id] {
@@ -84,6 +95,15 @@ func (c *commitPusher) schedule(id hraft.ServerID) {
 
 // deliver sends a push if it is still due, and schedules another for the commits in the meantime.
 func (c *commitPusher) deliver(id hraft.ServerID) {
+	c.pushIfDue(id)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.active, id)
+	c.schedule(id)
+}
+
+func (c *commitPusher) pushIfDue(id hraft.ServerID) {
 	c.mu.Lock()
 	p, due := c.next(id)
 	if due {
@@ -94,11 +114,6 @@ func (c *commitPusher) deliver(id hraft.ServerID) {
 	if due {
 		c.send(id, p)
 	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.active, id)
-	c.schedule(id)
 }
 
 // next returns the push that is due to a follower, if any. It forgets a follower that can get no

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -147,6 +148,15 @@ func TestCommitPush(t *testing.T) {
 			next := appendRequest(2, 4, 2, 1)
 			next.LeaderCommitIndex = 4
 			r.replicate(next)
+		}},
+		{"an immediate push replaces the delayed one", 4, 1, func(r *pushRig) {
+			r.replicate(appendRequest(2, 3, 1, 1))
+			r.commitTo(4)
+			r.leader.PushCommitNow()
+			synctest.Wait()
+			if commit := r.follower.CommitIndex(); commit != 4 {
+				r.t.Errorf("the follower's commit index is %d before the delay has passed, want 4", commit)
+			}
 		}},
 		{"a stale suffix is not committed", 1, 1, func(r *pushRig) {
 			r.replicate(appendRequest(2, 1, 1, 0))
