@@ -52,6 +52,7 @@ type guard struct {
 	mark        int64  // revision of the last acknowledged write; 0 if there was none in this epoch
 	cluster     uint64
 	maxRevision int64 // highest revision seen in any response
+	notified    int64 // highest revision of a change notification; see readCausal
 }
 
 // server returns the value for Applied.Server. It identifies the cluster, because all members have

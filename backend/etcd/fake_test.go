@@ -25,6 +25,9 @@ type fakeServer struct {
 	most    atomic.Int64 // range requests with a higher limit get no response; 0 means no maximum
 
 	keepAliveTimeout atomic.Int64 // the time that was left for the latest keep-alive
+
+	// header, if set, returns the header or the error for a transaction.
+	header atomic.Pointer[func(*pb.TxnRequest) (*pb.ResponseHeader, error)]
 }
 
 // startFake starts a fakeServer that stops when the test ends.
@@ -59,6 +62,12 @@ func (f *fakeServer) Status(context.Context, *pb.StatusRequest) (*pb.StatusRespo
 // Txn applies nothing and returns empty results.
 func (f *fakeServer) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
 	resp := &pb.TxnResponse{Header: &pb.ResponseHeader{}}
+	if header := f.header.Load(); header != nil {
+		var err error
+		if resp.Header, err = (*header)(req); err != nil {
+			return nil, err
+		}
+	}
 	for _, op := range req.GetSuccess() {
 		if most := f.most.Load(); most > 0 && op.GetRequestRange().GetLimit() > most {
 			<-ctx.Done()

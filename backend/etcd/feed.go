@@ -96,6 +96,7 @@ func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) error
 				return errWatchEnded
 			}
 			for _, ev := range news.Events {
+				s.tracker.recordNotification(ev.GetKv().GetModRevision())
 				forwardChange(ctx, ev, changes)
 			}
 			silent = false

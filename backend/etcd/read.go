@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/causalread"
 )
 
 // Get implements [core.Store].
@@ -107,7 +108,11 @@ func (s *Store) fetchPart(ctx context.Context, recs []fetched, q core.GetQuery, 
 	}
 	_, made := s.limits.current(&s.settings)
 	made.ops = min(made.ops, len(ops))
-	answers, _, err := s.readOps(ctx, ops)
+	read := s.readOps
+	if revision != 0 || causalread.Is(ctx) {
+		read = s.readCausal
+	}
+	answers, _, err := read(ctx, ops)
 	switch half := len(recs) / 2; { //nolint:mnd // split in half
 	case err == nil:
 	case half > 0 && s.limits.shrink(err, made):

@@ -57,6 +57,7 @@ func rules() []rule {
 		membudget = "internal/base/membudget"
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
+		causal    = "internal/base/causalread"
 		readonly  = "internal/base/readonly"
 		shutdown  = "internal/base/shutdown"
 		verified  = "internal/base/lastverified"
@@ -70,7 +71,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, causal, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -83,6 +84,7 @@ func rules() []rule {
 		{dir: jobsyntax},
 		{dir: notifykey},
 		{dir: "internal/base/prunetext"},
+		{dir: causal},
 		{dir: readonly},
 		{dir: shutdown},
 		{dir: verified},
@@ -100,7 +102,7 @@ func rules() []rule {
 		{dir: "backend/memory", own: []string{"core", table}, tests: []string{watchgap}},
 		{dir: "backend/redis", own: []string{"core", "backend", expiry, readonly, remote, storeurl, table, textfile, topic, watchgap}, external: []string{goRedis}},
 		{
-			dir: "backend/etcd", own: []string{"core", "backend", expiry, pack, readonly, remote, storeurl, table, textfile, topic, watchgap},
+			dir: "backend/etcd", own: []string{"core", "backend", causal, expiry, pack, readonly, remote, storeurl, table, textfile, topic, watchgap},
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
