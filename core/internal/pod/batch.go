@@ -12,8 +12,8 @@ import (
 const (
 	maxCommits = 2 // maximum batches in flight; more would only add latency
 
-	// While only a few operations are in flight, they wait for the network and not for the store. A
-	// task with a free worker then gets a further batch.
+	// While only a few operations are in flight and the store is not congested, they wait only for the
+	// network. A task with a free worker then gets a further batch.
 	maxSmallCommits = 6
 	fewOps          = 32
 )
@@ -91,7 +91,7 @@ func (l *freeList[T]) put(v *T, limit int) {
 func (pod *Pod) mayCommit() bool {
 	c := &pod.commits
 	forTask := c.inFlight < maxSmallCommits && c.opsInFlight < fewOps && pod.feed.NextLoaded() != nil
-	return pod.store.Known() && (c.inFlight < maxCommits || forTask)
+	return pod.store.Known() && (c.inFlight < maxCommits || forTask && !pod.client.Congestion.Congested())
 }
 
 func (opts *Options) commitTimeout() time.Duration { return max(opts.SessionTTL/2, time.Second) }
@@ -111,6 +111,7 @@ func (pod *Pod) sendBatch(b *batch) {
 		b.applied, b.err = pod.client.Store.Apply(ctx, b.ops)
 		b.received = pod.clock.Now().Mono
 		pod.clock.Observe(b.applied.Now, b.sent, b.received)
+		pod.client.Congestion.Observe(b.applied.Results, b.sent, b.received)
 		pod.inbox.batches.Send(pod.loop, b)
 	})
 }

@@ -18,6 +18,8 @@ type Client struct {
 	Clock   *clock.Clock
 	standby bool
 
+	Congestion Congestion
+
 	pings   combiner[struct{}, *Stamp]
 	reads   combiner[string, storetype.Record]
 	writes  combiner[*storetype.Op, storetype.Result]
@@ -50,6 +52,7 @@ func NewClient(store Store, clock *clock.Clock, standby bool) *Client {
 	c.pings.send = c.sendPings
 	c.reads.send = c.sendReads
 	c.writes.send = c.sendWrites
+	c.writes.congested = c.Congestion.Congested
 	c.tickets.send = c.sendTickets
 	return c
 }
@@ -147,7 +150,9 @@ func (c *Client) send(ctx context.Context, ops []storetype.Op) ([]storetype.Resu
 		c.latest.Store(nil)
 		return a.Results, nil, err
 	}
-	c.Clock.Observe(a.Now, sent, c.Clock.Now().Mono)
+	received := c.Clock.Now().Mono
+	c.Clock.Observe(a.Now, sent, received)
+	c.Congestion.Observe(a.Results, sent, received)
 	c.NoteEpoch(a.Epoch)
 	stamp := &Stamp{Server: a.Server, Epoch: a.Epoch, HasClock: !a.Now.IsZero(), sent: sent}
 	c.latest.Store(stamp)

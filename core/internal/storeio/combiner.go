@@ -18,11 +18,13 @@ const (
 )
 
 // A combiner merges concurrent calls into batches, as a database does in a group commit. It never
-// waits to fill a batch. A call is sent at once unless combinedInFlight batches are in flight, and
+// waits to fill a batch. A call is sent at once unless all turns are taken by batches in flight, and
 // an idle combiner has no goroutine.
 type combiner[In, Out any] struct {
 	// send performs a batch. It returns one output for each input, or an error for all of them.
 	send func(context.Context, []In) ([]Out, error)
+
+	congested func() bool // see Congestion; may be nil
 
 	mu       sync.Mutex
 	inFlight int
@@ -37,6 +39,7 @@ type combinedBatch[In, Out any] struct {
 	done   chan struct{}
 
 	calls   []*combinedCall[In, Out] // the callers that are still waiting
+	joined  sync.WaitGroup           // counts the callers until they return
 	keys    map[string]bool
 	bytes   int
 	sending bool
@@ -75,7 +78,9 @@ func (c *combiner[In, Out]) do(ctx context.Context, in In, key string, size int)
 	b := c.batchFor(ctx, key)
 	b.calls = append(b.calls, call)
 	b.bytes += size
-	if c.inFlight < combinedInFlight {
+	b.joined.Add(1)
+	defer b.joined.Done()
+	if c.inFlight < c.turns() {
 		c.inFlight++
 		go func() { c.drain(c.next()) }() // other calls can join until the goroutine runs
 	}
@@ -89,11 +94,20 @@ func (c *combiner[In, Out]) do(ctx context.Context, in In, key string, size int)
 	}
 }
 
+// turns returns how many batches may be in flight. A congested store gets only one, if that can hold
+// all calls.
+func (c *combiner[In, Out]) turns() int {
+	if c.congested != nil && c.callers.Load() <= combinedCalls && c.congested() {
+		return 1
+	}
+	return combinedInFlight
+}
+
 // batchFor returns the oldest unsent batch that has room for a call with the given key. One
 // batch takes only its share of the callers. If it took all of them, the store would be idle while
 // they prepare their next calls.
 func (c *combiner[In, Out]) batchFor(ctx context.Context, key string) *combinedBatch[In, Out] {
-	share := min(max(int(c.callers.Load())/combinedInFlight, smallBatch), combinedCalls)
+	share := min(max(int(c.callers.Load())/c.turns(), smallBatch), combinedCalls)
 	i := slices.IndexFunc(c.queue, func(b *combinedBatch[In, Out]) bool {
 		return len(b.calls) < share && b.bytes < combinedBytes && !b.keys[key]
 	})
@@ -132,11 +146,12 @@ func (c *combiner[In, Out]) release() {
 	}
 }
 
-// next takes the oldest unsent batch. If there is none, it ends the turn and returns nil.
+// next takes the oldest unsent batch. If there is none, or too many are in flight, it ends the turn
+// and returns nil.
 func (c *combiner[In, Out]) next() (*combinedBatch[In, Out], []*combinedCall[In, Out]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.queue) == 0 {
+	if len(c.queue) == 0 || c.inFlight > c.turns() {
 		c.inFlight--
 		return nil, nil
 	}
@@ -146,7 +161,9 @@ func (c *combiner[In, Out]) next() (*combinedBatch[In, Out], []*combinedCall[In,
 	return b, slices.Clone(b.calls)
 }
 
-// drain sends b and then the other queued batches.
+// drain sends b and then the other queued batches. It keeps its turn until the callers of a batch have
+// returned, because most of them call again at once. The next batch would otherwise leave with only the
+// first of them, and the others would wait for a whole round trip.
 func (c *combiner[In, Out]) drain(b *combinedBatch[In, Out], calls []*combinedCall[In, Out]) {
 	for ; b != nil; b, calls = c.next() {
 		ins := make([]In, len(calls))
@@ -162,5 +179,6 @@ func (c *combiner[In, Out]) drain(b *combinedBatch[In, Out], calls []*combinedCa
 		}
 		b.cancel()
 		close(b.done)
+		b.joined.Wait()
 	}
 }
