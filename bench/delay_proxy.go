@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -11,34 +10,37 @@ import (
 	"time"
 )
 
-// A delayProxy is a TCP proxy that simulates network latency by delaying a server's replies.
+// A latency is the simulated network delay in each direction of a connection.
+type latency struct{ request, reply time.Duration }
+
+// A delayProxy is a TCP proxy that simulates network latency.
 type delayProxy struct {
 	listener net.Listener
 	server   string
-	delay    time.Duration
+	latency  latency
 	replied  atomic.Int64 // bytes that the server has sent
 
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
 }
 
-// A delayedReply is data from the server and the time at which the client receives it.
-type delayedReply struct {
+// A delayedChunk is data from one side of a connection and the time at which the other receives it.
+type delayedChunk struct {
 	data []byte
 	due  time.Time
 }
 
-// maxDelayedReplies is the number of replies that can be in flight on one connection.
-const maxDelayedReplies = 4096
+// maxDelayedChunks is the number of chunks that can be in flight in one direction of a connection.
+const maxDelayedChunks = 4096
 
 // startDelayProxy starts a proxy that runs until it is closed, even if ctx is cancelled.
-func startDelayProxy(ctx context.Context, listen, server string, delay time.Duration) (*delayProxy, error) {
+func startDelayProxy(ctx context.Context, listen, server string, l latency) (*delayProxy, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", listen)
 	if err != nil {
 		return nil, fmt.Errorf("start a proxy for %s: %w", server, err)
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	p := &delayProxy{listener: listener, server: server, delay: delay, cancel: cancel}
+	p := &delayProxy{listener: listener, server: server, latency: l, cancel: cancel}
 	p.workers.Go(func() {
 		for {
 			client, err := listener.Accept()
@@ -73,29 +75,41 @@ func (p *delayProxy) forward(ctx context.Context, client net.Conn) {
 	context.AfterFunc(ctx, func() { _ = server.Close() })
 
 	p.workers.Go(func() {
-		_, _ = io.Copy(server, client)
-		disconnect()
+		defer disconnect()
+		p.relay(server, client, p.latency.request, new(atomic.Int64))
 	})
-	replies := make(chan delayedReply, maxDelayedReplies)
-	p.workers.Go(func() { p.readReplies(server, replies) })
-	for reply := range replies {
-		time.Sleep(time.Until(reply.due))
-		if _, err := client.Write(reply.data); err != nil {
-			disconnect()
-		}
-	}
+	p.relay(client, server, p.latency.reply, &p.replied)
 }
 
-// readReplies keeps reading while earlier replies wait, so that their delays do not add up.
-func (p *delayProxy) readReplies(server net.Conn, replies chan<- delayedReply) {
-	defer close(replies)
-	buffer := make([]byte, 64<<10)
-	for {
-		n, err := server.Read(buffer)
-		if err != nil {
-			return
+// relay copies one direction of a connection until the source is closed, and counts the bytes. It
+// keeps reading while earlier chunks wait, so that their delays do not add up.
+func (p *delayProxy) relay(to, from net.Conn, delay time.Duration, bytes *atomic.Int64) {
+	timer, err := newPreciseTimer()
+	if err != nil {
+		return
+	}
+	defer timer.close()
+
+	chunks := make(chan delayedChunk, maxDelayedChunks)
+	p.workers.Go(func() {
+		defer close(chunks)
+		buffer := make([]byte, 64<<10)
+		for {
+			n, err := from.Read(buffer)
+			if err != nil {
+				return
+			}
+			bytes.Add(int64(n))
+			chunks <- delayedChunk{data: slices.Clone(buffer[:n]), due: time.Now().Add(delay)}
 		}
-		p.replied.Add(int64(n))
-		replies <- delayedReply{data: slices.Clone(buffer[:n]), due: time.Now().Add(p.delay)}
+	})
+	for chunk := range chunks {
+		err := timer.sleep(time.Until(chunk.due))
+		if err == nil {
+			_, err = to.Write(chunk.data)
+		}
+		if err != nil {
+			_ = from.Close() // ends the reader, and so this loop
+		}
 	}
 }

@@ -118,6 +118,8 @@ type pod struct {
 	// submitBatch stores the tasks numbered from to to-1. It is nil for a third-party scheduler.
 	submitBatch func(ctx context.Context, from, to int, length time.Duration) error
 
+	callTimes []time.Duration // of the calls of submit in timed phases
+
 	accepted atomic.Int64    // tasks that submit has stored
 	begin    <-chan struct{} // if not nil, the pod runs no task until the channel is closed
 	recorder recorder
@@ -168,6 +170,8 @@ func (h *host) handle(ctx context.Context, o *request) (response, error) {
 	case o.Submit != nil:
 		submitted, err := h.pods[0].submitAll(ctx, *o.Submit)
 		return response{Submitted: submitted, Accepted: int(h.pods[0].accepted.Load())}, err
+	case o.CallTimes:
+		return response{CallTimes: h.pods[0].callTimes}, nil
 	case o.Executions:
 		return response{Executions: h.executions(), LostSessions: int(h.lostSessions.Load())}, nil
 	case o.Begin && h.begin != nil:

@@ -24,6 +24,7 @@ type request struct {
 	Missing fireTimes     `json:"missing,omitempty"` // with Count: the triggers to classify
 
 	Submit     *taskPhase `json:"submit,omitempty"`     // submit one-off tasks from the host's first pod
+	CallTimes  bool       `json:"call_times,omitempty"` // report the duration of each call in the timed phases
 	Executions bool       `json:"executions,omitempty"` // report the number of executions and lost sessions so far
 	Begin      bool       `json:"begin,omitempty"`      // let the pods of a named task workload run tasks; sent at most once
 	Heap       bool       `json:"heap,omitempty"`       // report the size of the live heap
@@ -64,6 +65,8 @@ type response struct {
 	Accepted     int  `json:"accepted,omitempty"` // tasks that the host has stored so far
 	Executions   int  `json:"executions,omitempty"`
 	LostSessions int  `json:"lost_sessions,omitempty"`
+
+	CallTimes []time.Duration `json:"call_times,omitempty"`
 }
 
 // readyResponse reports that the pods are running.

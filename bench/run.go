@@ -182,12 +182,12 @@ func (r *run) open(ctx context.Context) error {
 		return err
 	}
 	_, embedded := r.target.(*raftTarget)
-	if spec := r.w.taskLoad(); spec.replyDelay > 0 || spec.metered && embedded {
+	if spec := r.w.taskLoad(); spec.latency != (latency{}) || spec.metered && embedded {
 		t, ok := r.target.(delayTarget)
 		if !ok {
 			return fmt.Errorf(`the %s workload delays the store's replies, so it needs its own server; use "raft:3", or "redis" or "etcd" with "--start"`, r.w.TaskLoad)
 		}
-		if err := t.delayReplies(ctx, spec.replyDelay); err != nil {
+		if err := t.addLatency(ctx, spec.latency); err != nil {
 			return err
 		}
 	}

@@ -41,11 +41,13 @@ func serverScheme(kind string) string {
 type serverGroup struct {
 	scheme  string
 	members []*Server
-	peers   *localport.Reservation // the addresses at which etcd members reach each other; nil for Redis
+	peers   *localport.Reservation // the addresses for the traffic between etcd members; nil for Redis
+	proxies []*delayProxy          // delay that traffic; empty if the members connect directly
 }
 
-// startServers starts the store with a name that Servers lists.
-func startServers(ctx context.Context, programs map[string]string, kind string) (*serverGroup, error) {
+// startServers starts the store with a name that Servers lists. The latency applies between
+// the members of an etcd cluster.
+func startServers(ctx context.Context, programs map[string]string, kind string, l latency) (*serverGroup, error) {
 	if !slices.Contains(Servers(), kind) {
 		return nil, &core.FieldError{Field: "backend", Problem: fmt.Sprintf("%q cannot be started", kind), Remedy: "use one of " + strings.Join(Servers(), ", ")}
 	}
@@ -54,9 +56,9 @@ func startServers(ctx context.Context, programs map[string]string, kind string) 
 	var err error
 	switch kind {
 	case "etcd":
-		err = g.addEtcd(ctx, etcd, 1)
+		err = g.addEtcd(ctx, etcd, 1, latency{})
 	case etcdCluster:
-		err = g.addEtcd(ctx, etcd, 3)
+		err = g.addEtcd(ctx, etcd, 3, l)
 	default:
 		err = g.add(ctx, kind, cmp.Or(programs["redis-server"], "redis-server"), func(dir, addr string) []string { return redisArgs(kind, dir, addr) })
 	}
@@ -67,12 +69,23 @@ func startServers(ctx context.Context, programs map[string]string, kind string) 
 }
 
 // addEtcd starts the members of an etcd cluster. They accept connections before they have a leader.
-func (g *serverGroup) addEtcd(ctx context.Context, program string, members int) (err error) {
-	if g.peers, err = localport.Reserve(members); err != nil {
+func (g *serverGroup) addEtcd(ctx context.Context, program string, members int, l latency) (err error) {
+	if g.peers, err = localport.Reserve(2 * members); err != nil {
 		return fmt.Errorf("choose the addresses of the etcd members: %w", err)
 	}
-	for n := range members {
-		if err := g.add(ctx, "etcd", program, func(dir, addr string) []string { return etcdArgs(dir, addr, g.peers.Addrs, n) }); err != nil {
+	advertised := g.peers.Addrs[:members]
+	for n, listen := range advertised {
+		// Members send their messages as the replies of streams, so a delay of only the replies would
+		// apply twice in each round trip.
+		if l.request > 0 {
+			listen = g.peers.Addrs[members+n]
+			proxy, err := startDelayProxy(ctx, advertised[n], listen, l)
+			if err != nil {
+				return err
+			}
+			g.proxies = append(g.proxies, proxy)
+		}
+		if err := g.add(ctx, "etcd", program, func(dir, addr string) []string { return etcdArgs(dir, addr, listen, advertised, n) }); err != nil {
 			return err
 		}
 	}
@@ -96,7 +109,7 @@ func (g *serverGroup) add(ctx context.Context, kind, program string, args func(d
 }
 
 // etcdArgs returns the command-line arguments of member n.
-func etcdArgs(dir, addr string, peers []string, n int) []string {
+func etcdArgs(dir, addr, listenPeer string, peers []string, n int) []string {
 	cluster := make([]string, len(peers))
 	for i, peer := range peers {
 		cluster[i] = fmt.Sprintf("member%d=http://%s", i, peer)
@@ -105,7 +118,7 @@ func etcdArgs(dir, addr string, peers []string, n int) []string {
 	client := "http://" + addr
 	return []string{
 		"--name", name, "--data-dir", filepath.Join(dir, "data"), "--listen-client-urls", client, "--advertise-client-urls", client,
-		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", strings.Join(cluster, ","),
+		"--listen-peer-urls", "http://" + listenPeer, "--initial-advertise-peer-urls", peer, "--initial-cluster", strings.Join(cluster, ","),
 		"--log-level", "error", "--quota-backend-bytes", "8589934592", "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1m",
 	}
 }
@@ -139,6 +152,9 @@ func (g *serverGroup) end() error {
 	errs := make([]error, len(g.members))
 	for i, s := range g.members {
 		errs[i] = s.End(syscall.SIGKILL)
+	}
+	for _, proxy := range g.proxies {
+		proxy.close()
 	}
 	g.peers.Release()
 	return errors.Join(errs...)

@@ -41,10 +41,10 @@ func TestStartedServers(t *testing.T) {
 
 func TestServersThatCannotBeStarted(t *testing.T) {
 	t.Parallel()
-	if _, err := startServers(t.Context(), nil, "mysql"); !errors.Is(err, core.ErrInvalid) || !strings.Contains(err.Error(), "redis-aof") {
+	if _, err := startServers(t.Context(), nil, "mysql", latency{}); !errors.Is(err, core.ErrInvalid) || !strings.Contains(err.Error(), "redis-aof") {
 		t.Errorf("got %v", err)
 	}
-	if _, err := startServers(t.Context(), map[string]string{"etcd": "/nowhere/etcd"}, "etcd"); !errors.Is(err, os.ErrNotExist) {
+	if _, err := startServers(t.Context(), map[string]string{"etcd": "/nowhere/etcd"}, "etcd", latency{}); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v", err)
 	}
 	proctest.SkipIfShort(t, "starts a process in place of a server")
@@ -52,7 +52,7 @@ func TestServersThatCannotBeStarted(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
-	if _, err := startServers(t.Context(), map[string]string{"redis-server": path}, "redis"); err == nil || !strings.Contains(err.Error(), "start redis: the server exited during startup") {
+	if _, err := startServers(t.Context(), map[string]string{"redis-server": path}, "redis", latency{}); err == nil || !strings.Contains(err.Error(), "start redis: the server exited during startup") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/bench/figure"
@@ -35,8 +34,8 @@ type target interface {
 
 // A delayTarget is a target that can simulate network latency.
 type delayTarget interface {
-	// delayReplies puts a [delayProxy] between the pods and the store. Call it before the pods start.
-	delayReplies(ctx context.Context, delay time.Duration) error
+	// addLatency puts a [delayProxy] between the pods and the store. Call it before the pods start.
+	addLatency(ctx context.Context, l latency) error
 }
 
 // A Meter reads statistics from a store's server. The statistics cover the whole server, including

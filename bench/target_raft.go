@@ -74,14 +74,14 @@ func (s *raftTarget) pod(n int) string {
 	return s.address() + "?" + q.Encode()
 }
 
-// delayReplies starts a proxy on each advertised address, because clients discover those addresses
-// and would bypass any other proxy. The replies between members are therefore delayed too.
-func (s *raftTarget) delayReplies(ctx context.Context, delay time.Duration) (err error) {
+// addLatency starts a proxy on each advertised address, because clients discover those addresses
+// and would bypass any other proxy. The messages between members are therefore delayed too.
+func (s *raftTarget) addLatency(ctx context.Context, l latency) (err error) {
 	if s.listen, err = localport.Reserve(len(s.members.Addrs)); err != nil {
 		return fmt.Errorf("choose the listen addresses of the Raft members: %w", err)
 	}
 	for i, advertised := range s.members.Addrs {
-		proxy, err := startDelayProxy(ctx, advertised, s.listen.Addrs[i], delay)
+		proxy, err := startDelayProxy(ctx, advertised, s.listen.Addrs[i], l)
 		if err != nil {
 			return err
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 )
 
 // A startedTarget is a store whose servers the run started. Closing it stops the servers and deletes
@@ -18,7 +17,7 @@ type startedTarget struct {
 
 // openStarted starts the servers of a store and opens a target on them.
 func openStarted(ctx context.Context, c *Config, kind, run string, w *Workload) (target, error) {
-	servers, err := startServers(ctx, c.Programs, kind)
+	servers, err := startServers(ctx, c.Programs, kind, w.taskLoad().latency)
 	if err != nil {
 		return nil, err
 	}
@@ -29,9 +28,9 @@ func openStarted(ctx context.Context, c *Config, kind, run string, w *Workload) 
 	return &startedTarget{target: inner, servers: servers}, nil
 }
 
-func (s *startedTarget) delayReplies(ctx context.Context, delay time.Duration) error {
+func (s *startedTarget) addLatency(ctx context.Context, l latency) error {
 	for _, server := range s.servers.members {
-		proxy, err := startDelayProxy(ctx, "127.0.0.1:0", server.Addr, delay)
+		proxy, err := startDelayProxy(ctx, "127.0.0.1:0", server.Addr, l)
 		if err != nil {
 			return err
 		}

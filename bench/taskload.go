@@ -49,7 +49,7 @@ type taskLoadSpec struct {
 	stream      bool          // execution records go straight to disk, so they use none of the pod's memory
 	redisOnly   bool          // the measures come from Redis's command statistics
 	metered     bool          // measures the store's traffic, which needs proxies on Raft
-	replyDelay  time.Duration // simulated network latency of the store
+	latency     latency       // simulated network latency of the store
 	groups      grouping
 	dispatch    dispatchSpec // zero except in a dispatch workload
 }
@@ -85,6 +85,7 @@ func taskLoads() []taskLoadSpec {
 		busySpec("busy-limit", 25_000, grouping{name: "api", count: 1, limit: 30}),
 		busySpec("busy-ordered", 6000, grouping{name: "hooks", count: 10, limit: 1, ordered: true}),
 		groupReadsSpec(),
+		networkSpec(),
 		costSpec(4),
 		costSpec(40),
 		costSpec(120),

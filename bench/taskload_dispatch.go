@@ -53,7 +53,7 @@ func waitSpec(name string, pods, workers int, meanLength time.Duration) taskLoad
 func busySpec(name string, tasks int, groups grouping) taskLoadSpec {
 	return taskLoadSpec{
 		name: name, tasks: tasks, etcdTasks: tasks, run: (*taskLoadRun).busy, raftClients: true,
-		groups: groups, replyDelay: 2 * time.Millisecond,
+		groups: groups, latency: latency{reply: 2 * time.Millisecond},
 		dispatch: dispatchSpec{pods: 4, workers: 10, warmup: 5 * time.Second, window: 6 * time.Second, taskLength: 20 * time.Millisecond},
 	}
 }

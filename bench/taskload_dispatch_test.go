@@ -97,7 +97,7 @@ func TestDelayProxy(t *testing.T) {
 			_ = conn.Close()
 		}
 	}()
-	proxy, err := startDelayProxy(t.Context(), "127.0.0.1:0", server.Addr().String(), 20*time.Millisecond)
+	proxy, err := startDelayProxy(t.Context(), "127.0.0.1:0", server.Addr().String(), latency{reply: 20 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,18 +108,27 @@ func TestDelayProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	if got, err := io.ReadAll(client); err != nil || string(got) != "hello" || time.Since(begun) < proxy.delay {
+	if got, err := io.ReadAll(client); err != nil || string(got) != "hello" || time.Since(begun) < proxy.latency.reply {
 		t.Errorf("got %q after %v: %v", got, time.Since(begun), err)
 	}
 }
 
-// TestDispatchLoads checks that a wait workload and a busy workload report their measures.
+// TestRoundTrip checks that both directions are delayed. A busy machine can only add to the time.
+func TestRoundTrip(t *testing.T) {
+	t.Parallel()
+	l := networkSpec().latency
+	if got, err := measureRoundTrip(t.Context(), l); err != nil || got < l.request+l.reply {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+// TestDispatchLoads checks that a wait, a busy and the network workload report their measures.
 func TestDispatchLoads(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	for name, measure := range map[string]figure.Measure{"wait-usual": figure.TaskDelayP90, "busy-ordered": figure.WorkerUtilization} {
+	for name, measure := range map[string]figure.Measure{"wait-usual": figure.TaskDelayP90, "busy-ordered": figure.WorkerUtilization, "network": figure.OrderedRate} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := taskWorkloadForTest()

@@ -86,9 +86,6 @@ func (p *taskPlan) measures(records []record, later, now span) figure.Measures {
 		figure.TasksLater: float64(p.later.size()) / later.length().Seconds(),
 		figure.TasksNow:   float64(ran) / last.Sub(now.From).Seconds(),
 	}
-	if len(delays) > 0 {
-		sortDurations(delays)
-		m[figure.TaskDelayP50], m[figure.TaskDelayP99] = millis(quantile(delays, 0.5)), millis(quantile(delays, 0.99))
-	}
+	setPercentiles(m, figure.TaskDelayP50, figure.TaskDelayP99, delays)
 	return m
 }

@@ -213,3 +213,12 @@ func setP99(m figure.Measures, name figure.Measure, delays []time.Duration) {
 		m[name] = millis(max(quantile(delays, 0.99), 0))
 	}
 }
+
+// setPercentiles sets two measures to the median and the 99th percentile of the delays, unless there
+// are none.
+func setPercentiles(m figure.Measures, p50, p99 figure.Measure, delays []time.Duration) {
+	if len(delays) > 0 {
+		sortDurations(delays)
+		m[p50], m[p99] = millis(quantile(delays, 0.5)), millis(quantile(delays, 0.99))
+	}
+}

@@ -72,6 +72,7 @@ type taskPhase struct {
 	Length  time.Duration `json:"length,omitempty"`   // how long each task runs; the mean if MeanGap is set
 	MeanGap time.Duration `json:"mean_gap,omitempty"` // if set, one producer submits the series of randomTasks
 	Pause   time.Duration `json:"pause,omitempty"`    // how long a producer waits before each call
+	Timed   bool          `json:"timed,omitempty"`    // record the duration of each call; requires a single producer
 }
 
 func (p taskPhase) size() int      { return p.To - p.From }

@@ -162,7 +162,11 @@ func (p *pod) submitOne(ctx context.Context, phase taskPhase, i int, begun time.
 	if phase.Later {
 		at = submitted.Add(farFuture)
 	}
-	return p.submit(ctx, TaskArgs{Number: uint32(phase.From + i), Submitted: submitted.UnixNano(), Length: phase.Length}, at) //nolint:gosec // Workload.Validate limits the number of tasks
+	err := p.submit(ctx, TaskArgs{Number: uint32(phase.From + i), Submitted: submitted.UnixNano(), Length: phase.Length}, at) //nolint:gosec // Workload.Validate limits the number of tasks
+	if phase.Timed {
+		p.callTimes = append(p.callTimes, time.Since(submitted))
+	}
+	return err
 }
 
 // executions returns the number of executions that the host's pods have recorded.

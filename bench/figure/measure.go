@@ -121,6 +121,17 @@ const (
 	IdleBytesOut Measure = "idle_store_bytes_out_per_second" // bytes sent by the store while the pods are idle
 )
 
+// NetworkLoad is the [Workload.TaskLoad] that has a network delay between all processes.
+const NetworkLoad = "network"
+
+// Results of [NetworkLoad], which also reports [TaskDelayP50] and [TaskDelayP99].
+const (
+	RoundTrip   Measure = "round_trip_ms"            // median round-trip time of the simulated network, as measured
+	EnqueueP50  Measure = "enqueue_p50_ms"           // median duration of a call that enqueues one task
+	EnqueueP99  Measure = "enqueue_p99_ms"           // 99th percentile of that duration
+	OrderedRate Measure = "ordered_tasks_per_second" // tasks of one ordered group, from the first start to the last
+)
+
 // MuchOfCore is the percentage of the machine's CPU that other programs may use before a report
 // marks a run as unreliable.
 const MuchOfCore = 20
@@ -134,7 +145,9 @@ type Info struct {
 }
 
 // Infos returns descriptions of all measures, in the order in which reports show them.
-func Infos() []Info {
+func Infos() []Info { return append(jobInfos(), taskInfos()...) }
+
+func jobInfos() []Info {
 	return []Info{
 		{Expected, "expected", "", false},
 		{Executions, "executed", "", true},
@@ -183,6 +196,11 @@ func Infos() []Info {
 		{LimitCPU, "CPU of 2,000 such changes", "s", false},
 		{CommitP50, "commit p50", "ms", false},
 		{CommitP99, "commit p99", "ms", false},
+	}
+}
+
+func taskInfos() []Info {
+	return []Info{
 		{TasksLater, "scheduled for later", "1/s", true},
 		{TasksNow, "submitted and run", "1/s", true},
 		{TaskDelayP50, "submit to start p50", "ms", false},
@@ -211,6 +229,10 @@ func Infos() []Info {
 		{TaskStoreCPU, "CPU of the store per task", "ms", false},
 		{TaskBytesOut, "bytes from the store per task", "B", false},
 		{IdleBytesOut, "bytes from the store, idle", "B/s", false},
+		{RoundTrip, "measured round trip", "ms", false},
+		{EnqueueP50, "enqueue p50", "ms", false},
+		{EnqueueP99, "enqueue p99", "ms", false},
+		{OrderedRate, "one ordered group", "1/s", true},
 		{TasksLeft, "still waiting", "", false},
 	}
 }

@@ -28,6 +28,7 @@ func columns(p figure.Part) []figure.Measure {
 			figure.TasksLater, figure.TasksNow, figure.TasksDrained, figure.TasksEnqueued, figure.TasksBatched,
 			figure.WaitingBytes, figure.FinishedBytes, figure.WorkerUtilization, figure.RangeReads, figure.GroupedRangeReads,
 			figure.TaskStoreCPU, figure.TaskBytesOut, figure.IdleStoreCPU, figure.IdleBytesOut,
+			figure.RoundTrip, figure.EnqueueP50, figure.EnqueueP99, figure.OrderedRate,
 			figure.TasksRun, figure.TaskDelayP50, figure.TaskDelayP90, figure.TaskDelayP99,
 			figure.ExpiryRun, figure.ExpiryDelayP99, figure.TasksPastRetention, figure.TasksExpired,
 			figure.FireTimes, figure.FireTimesSkipped, figure.LateP99, figure.UrgentTasks, figure.UrgentLeft, figure.UrgentWaitP99,

@@ -48,6 +48,7 @@ func (d *Data) taskLoadHeadlines() []headline {
 		{title: "tasks", measure: figure.TasksEnqueued},
 		{title: "tasks", measure: figure.TasksBatched},
 		{title: "tasks", measure: figure.ExpiryRun},
+		{title: "ordered tasks", measure: figure.OrderedRate},
 		{title: "waiting task", measure: figure.WaitingBytes},
 		{title: "finished task", measure: figure.FinishedBytes},
 		{title: "wait p99", measure: figure.TaskDelayP99},

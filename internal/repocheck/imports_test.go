@@ -168,7 +168,7 @@ func rules() []rule {
 			tests: []string{"github.com/rogpeppe/go-internal", "google.golang.org/grpc"},
 		},
 		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli", membudget}},
-		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap}},
+		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap, "golang.org/x/sys"}},
 		{dir: "bench/chart"},
 		{dir: "bench/figure", own: []string{"core"}},
 		{dir: "bench/report", own: []string{"bench/chart", "bench/figure"}},
