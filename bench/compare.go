@@ -33,6 +33,7 @@ type Comparison struct {
 	Payloads      []int           // payload sizes in bytes
 	Idle          time.Duration   // duration of the idle measurement in the Jobs sweep
 
+	Daily    bool          // also run the base workload as daily jobs (see [Workload.Daily]), except on peers and other builds
 	Tasks    int           // one-off tasks in each throughput phase of [RunTasks]; 0 disables that benchmark
 	Limits   time.Duration // duration of each load in the store-only benchmark; 0 disables it
 	Ceiling  bool          // search for the maximum throughput, for each of CeilingArrivals

@@ -182,7 +182,7 @@ func (v *comparisonRun) measure(ctx context.Context, c Config, t task) (figure.M
 		rep, err = RunFault(ctx, c, t.workload, Fault{})
 	case figure.Stall:
 		rep, err = RunFault(ctx, c, t.workload, Fault{Freeze: v.Stall})
-	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload:
+	case figure.Daily, figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload:
 		rep, err = Run(ctx, c, t.workload)
 	}
 	if err != nil {

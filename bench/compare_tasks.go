@@ -42,7 +42,13 @@ const (
 // the systems under test, so that changing load on the machine affects all systems equally.
 func (c *Comparison) tasks() []task {
 	others := max(c.Others, 1)
-	all := c.repeated(figure.Base, c.Repeats, c.arriving(c.Workload, c.arrivals())...)
+	var all []task
+	if c.Daily {
+		w := c.Workload
+		w.Daily, w.Spread, w.Idle = true, false, 0
+		all = c.repeated(figure.Daily, max(c.Repeats, 1), w)
+	}
+	all = append(all, c.repeated(figure.Base, c.Repeats, c.arriving(c.Workload, c.arrivals())...)...)
 	if c.Tasks != 0 {
 		all = append(all, c.taskLoadRuns(TaskLoad{Name: mixedLoad, Tasks: c.Tasks}, others)...)
 	}
@@ -151,6 +157,8 @@ func (e Entrant) supports(part figure.Part, pods int) bool {
 		return part == figure.Base || part == figure.Ceiling || part == figure.Tasks
 	}
 	switch part {
+	case figure.Daily:
+		return e.Build == "" && e.fits(pods) // an earlier build would store other jobs
 	case figure.TakeOver:
 		return !e.inProcess() && pods > 1
 	case figure.Stall:
@@ -175,6 +183,8 @@ func (c *Comparison) expectedDuration(part figure.Part, w Workload) time.Duratio
 			run += time.Duration(w.Tasks) * meanGap(w.Pods*w.Concurrency, spec.dispatch.taskLength)
 		}
 		return run + cmp.Or(spec.retention, time.Duration(w.Tasks)*taskTime)
+	case figure.Daily:
+		return run + time.Duration(w.storedJobs())*time.Second/dailyPutRate
 	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload, figure.TakeOver, figure.Stall:
 	}
 	return run

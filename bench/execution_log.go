@@ -2,6 +2,7 @@ package bench
 
 import (
 	"errors"
+	"time"
 
 	"github.com/belfry-io/belfry/evidence"
 )
@@ -19,8 +20,9 @@ func (r *run) writeEvidence(records [][]record) error {
 // expected describes the executions that were due in the window.
 func (r *run) expected() evidence.Run {
 	run := evidence.Run{ID: r.name, Started: r.window.From, Pods: r.w.Pods}
-	for _, j := range r.w.jobs(r.name, r.window.span) {
-		run.Jobs = append(run.Jobs, evidence.Job{Job: j.ID, Schedule: j.Schedule.String(), From: j.NotBefore, To: j.NotAfter, Attempts: 1})
+	last := r.window.To.Add(-time.Millisecond)
+	for _, j := range r.w.jobs(r.name, r.bounds) {
+		run.Jobs = append(run.Jobs, evidence.Job{Job: j.ID, Schedule: j.Schedule.String(), From: r.window.From, To: last, Attempts: 1})
 	}
 	return run
 }

@@ -67,7 +67,7 @@ func HostPeer(ctx context.Context, in io.Reader, out io.Writer, run PeerRun) err
 
 // Next returns the job's first fire time after the given time.
 func (p *PeerPod) Next(job int, after time.Time) time.Time {
-	return p.Workload.schedule(job).Next(after)
+	return p.Workload.schedule(job, p.Begin).Next(after)
 }
 
 // timerTolerance is how early a timer may fire and still be attributed to the upcoming fire time.

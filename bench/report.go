@@ -180,7 +180,7 @@ func (w *Workload) Info() figure.Workload {
 		return info
 	}
 	return figure.Workload{
-		Pods: w.Pods, Jobs: w.Jobs, EverySeconds: w.Every.Seconds(), Spread: w.Spread, Concurrency: w.Concurrency,
+		Pods: w.Pods, Jobs: w.Jobs, EverySeconds: w.Every.Seconds(), Spread: w.Spread, Daily: w.Daily, Concurrency: w.Concurrency,
 		HandlerSeconds: w.Handler.Seconds(), PayloadBytes: w.Payload, WarmupSeconds: w.Warmup.Seconds(),
 		WindowSeconds: w.Window.Seconds(), IdleSeconds: w.Idle.Seconds(), Tasks: w.Tasks,
 	}

@@ -263,7 +263,10 @@ func (r *run) maxLifetime() time.Duration {
 // putTime returns the planned time for storing the jobs.
 func (r *run) putTime() time.Duration {
 	rate := max(r.PutRate, r.stored, putRate)
-	return putSlack + time.Duration(float64(r.w.Jobs)/rate*float64(time.Second))
+	if r.w.Daily {
+		rate = dailyPutRate
+	}
+	return putSlack + time.Duration(float64(r.w.storedJobs())/rate*float64(time.Second))
 }
 
 // now returns the current time on the store's clock.
@@ -272,6 +275,9 @@ func (r *run) now() time.Time { return time.Now().Add(r.offset.by) }
 // put stores the jobs and chooses the measurement window. The jobs are scheduled to start firing
 // after all of them are stored.
 func (r *run) put(ctx context.Context) error {
+	if r.w.Daily {
+		return r.putDaily(ctx)
+	}
 	from := r.bounds.From // a peer's pods registered their jobs at startup
 	if r.Peer == nil {
 		from = ceilSecond(r.now().Add(r.putTime()))
@@ -300,7 +306,7 @@ func (r *run) put(ctx context.Context) error {
 }
 
 func (r *run) putWithin(ctx context.Context, bounds span) error {
-	r.Progress("storing %d jobs", r.w.Jobs)
+	r.Progress("storing %d jobs", r.w.storedJobs())
 	a, err := r.fleet.procs[0].call(ctx, request{Put: &bounds})
 	if err != nil {
 		return err

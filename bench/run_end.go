@@ -82,7 +82,7 @@ func (r *run) report(ctx context.Context) (*Report, error) {
 
 // cleanUp stops any remaining processes and removes the run's keys and files.
 func (r *run) cleanUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.Wait+time.Duration(r.w.Jobs+2*r.w.Tasks)*time.Millisecond)
+	ctx, cancel := context.WithTimeout(ctx, r.Wait+time.Duration(r.w.storedJobs()+2*r.w.Tasks)*time.Millisecond)
 	defer cancel()
 	var errs []error
 	if r.fleet != nil {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/core"
 )
 
 // A tally is the result of comparing a window's execution records with the scheduled fire times.
@@ -41,10 +43,10 @@ func count(w *Workload, window, bounds span, ahead time.Duration, pods [][]recor
 	t := &tally{perPod: make([]int, len(pods)), absentByJob: fireTimes{}}
 	all := gather(pods)
 	within := intersect(window, bounds)
-	for n := range w.Jobs {
+	for n := range w.storedJobs() {
 		var mine []podRecord
 		mine, all = cut(all, func(x *podRecord) bool { return int(x.job) == n })
-		t.job(w, n, within, ahead, mine)
+		t.job(w.schedule(n, bounds.From), n, within, ahead, mine)
 	}
 	t.unexpected += len(all) // the remaining records belong to unknown jobs
 	sortDurations(t.late)
@@ -79,8 +81,7 @@ func cut(all []podRecord, belongs func(*podRecord) bool) (first, rest []podRecor
 }
 
 // job counts the records of job n, which must be sorted by fire time.
-func (t *tally) job(w *Workload, n int, within span, ahead time.Duration, records []podRecord) {
-	schedule := w.schedule(n)
+func (t *tally) job(schedule core.Schedule, n int, within span, ahead time.Duration, records []podRecord) {
 	var token uint64
 	for fire := schedule.Next(within.From.Add(-time.Millisecond)); !fire.IsZero() && fire.Before(within.To); fire = schedule.Next(fire) {
 		var stray, runs []podRecord

@@ -15,7 +15,7 @@ func begin() time.Time { return time.Unix(1_700_000_000, 0) }
 func perfectRecords(w *Workload, window span) [][]record {
 	pods := make([][]record, w.Pods)
 	for n := range w.Jobs {
-		s := w.schedule(n)
+		s := w.schedule(n, time.Time{})
 		i := 0
 		for f := s.Next(window.From.Add(-time.Millisecond)); f.Before(window.To); f = s.Next(f) {
 			start := f.Add(time.Millisecond)

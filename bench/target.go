@@ -123,7 +123,7 @@ func openTarget(ctx context.Context, c *Config, run string, w *Workload) (target
 	case "etcd", "etcds":
 		return openEtcd(ctx, address, run)
 	}
-	return &sharedTarget{url: address, run: run, jobs: w.Jobs}, nil
+	return &sharedTarget{url: address, run: run, jobs: w.storedJobs()}, nil
 }
 
 // sharedTarget is a store that cannot give a run its own namespace. The run still uses its own

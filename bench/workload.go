@@ -20,6 +20,11 @@ type Workload struct {
 	Payload     int  `json:"payload"`     // payload bytes per job, 0 to 256 KiB
 	Concurrency int  `json:"concurrency"` // maximum concurrent handlers per pod, 1 to 100,000
 
+	// Daily gives each interval its own Jobs, which fire once a day and have default options. Pods claim
+	// such jobs at their fire time, whereas they claim all other jobs of the benchmark ahead. Daily
+	// requires an interval of whole seconds, and excludes Spread and Idle.
+	Daily bool `json:"daily,omitempty"`
+
 	Tasks int `json:"tasks,omitempty"` // one-off tasks in each throughput phase of [RunTasks], up to 1,000,000; 0 for other benchmarks
 
 	// TaskLoad makes [RunTasks] run a named workload (see [TaskLoad]) with up to 10,000,000 Tasks.
@@ -57,7 +62,9 @@ func (w *Workload) Validate() error {
 		refuse(v < low || v > high, field, fmt.Sprintf("%d is out of range", v), fmt.Sprintf("use %d to %d", low, high))
 	}
 	within("pods", w.Pods, 1, max(MaxPods, w.taskLoad().dispatch.pods))
-	within("jobs", w.Jobs, 1, MaxJobs)
+	within("jobs", w.storedJobs(), 1, MaxJobs)
+	refuse(w.Daily && (w.Every%time.Second != 0 || w.Spread || w.Idle > 0 || w.Warmup+w.Window > time.Hour), "daily",
+		"daily jobs fire in bursts on whole seconds, for up to an hour", "use an interval of whole seconds and a shorter time, without spread fire times or an idle measurement")
 	mixed := w.taskLoad().name == mixedLoad
 	if mixed {
 		within("tasks", w.Tasks, 0, MaxJobs)
@@ -91,8 +98,11 @@ func (w *Workload) Rate() float64 { return float64(w.Jobs) / w.Every.Seconds() }
 
 func (w *Workload) every() core.Schedule { return core.Every(w.Every) }
 
-// schedule returns the schedule of job n.
-func (w *Workload) schedule(n int) core.Schedule {
+// schedule returns the schedule of job n in a run whose jobs begin to fire at the given time.
+func (w *Workload) schedule(n int, begin time.Time) core.Schedule {
+	if w.Daily {
+		return w.dailySchedule(n, begin)
+	}
 	if !w.Spread {
 		return w.every()
 	}
@@ -120,10 +130,14 @@ func (w *Workload) jobs(run string, bounds span) []core.Job {
 	if w.Payload > 0 {
 		payload = core.Bytes([]byte(strings.Repeat("x", w.Payload)))
 	}
-	jobs := make([]core.Job, w.Jobs)
+	claim := core.ClaimAhead
+	if w.Daily {
+		claim = core.ClaimAuto
+	}
+	jobs := make([]core.Job, w.storedJobs())
 	for n := range jobs {
 		jobs[n] = core.Job{
-			ID: jobID(run, n), Handler: handlerName, Queue: run, Claim: core.ClaimAhead, Payload: payload, Schedule: w.schedule(n),
+			ID: jobID(run, n), Handler: handlerName, Queue: run, Claim: claim, Payload: payload, Schedule: w.schedule(n, bounds.From),
 			NotBefore: bounds.From, NotAfter: bounds.To.Add(-time.Millisecond),
 		}
 	}

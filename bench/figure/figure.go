@@ -107,6 +107,7 @@ type Part string
 // Base workload.
 const (
 	Base     Part = "base"         // the workload on which all subjects are compared
+	Daily    Part = "daily"        // the bursts of Base from daily jobs, which belfry claims at their fire time instead of ahead
 	Rate     Part = "rate"         // more jobs at the same interval, which raises the trigger rate
 	Jobs     Part = "jobs"         // more jobs at the same trigger rate, and their idle cost
 	Pods     Part = "pods"         // more pods
@@ -121,7 +122,7 @@ const (
 
 // Parts returns all benchmark experiments, in the order in which reports show them.
 func Parts() []Part {
-	return []Part{Base, Rate, Jobs, Pods, Handler, Payload, Ceiling, Tasks, TakeOver, Stall, Limit}
+	return []Part{Daily, Base, Rate, Jobs, Pods, Handler, Payload, Ceiling, Tasks, TakeOver, Stall, Limit}
 }
 
 // Machine describes the machine on which the pods ran.
@@ -150,6 +151,8 @@ type Workload struct {
 	IdleSeconds    float64 `json:"idle_seconds,omitempty"` // duration of the measurement with jobs stored but none due
 	Tasks          int     `json:"tasks,omitempty"`        // one-off tasks in each throughput phase; if set, Rate is the rate of the steady phase
 
+	Daily bool `json:"daily,omitempty"` // each interval has its own Jobs, which fire once a day
+
 	TaskLoad string `json:"task_workload,omitempty"` // name of a task workload, such as "drain"; if set, Tasks is its size
 }
 
@@ -177,7 +180,11 @@ func (w Workload) String() string {
 	if w.Spread {
 		where = "spread evenly"
 	}
-	text := fmt.Sprintf("%d pods, %d jobs every %s, %s, measured for %s after %s of warm-up", w.Pods, w.Jobs, secs(w.EverySeconds), where, secs(w.WindowSeconds), secs(w.WarmupSeconds))
+	jobs := "jobs"
+	if w.Daily {
+		jobs = "different daily jobs"
+	}
+	text := fmt.Sprintf("%d pods, %d %s every %s, %s, measured for %s after %s of warm-up", w.Pods, w.Jobs, jobs, secs(w.EverySeconds), where, secs(w.WindowSeconds), secs(w.WarmupSeconds))
 	if w.HandlerSeconds > 0 {
 		text += ", handlers take " + secs(w.HandlerSeconds)
 	}

@@ -41,7 +41,7 @@ func columns(p figure.Part) []figure.Measure {
 		return append([]figure.Measure{figure.RecoveryMS, figure.Expected}, faultCosts()...)
 	case figure.Limit:
 		return []figure.Measure{figure.LimitRate, figure.LimitCPU, figure.CommitP50, figure.CommitP99}
-	case figure.Base, figure.Rate, figure.Pods, figure.Handler, figure.Payload:
+	case figure.Daily, figure.Base, figure.Rate, figure.Pods, figure.Handler, figure.Payload:
 	}
 	return runs
 }
@@ -94,6 +94,8 @@ func thousands(digits string) string {
 // partTitle returns the heading for a part.
 func partTitle(p figure.Part) string {
 	switch p {
+	case figure.Daily:
+		return "Daily jobs with the default claim"
 	case figure.Base:
 		return "Base workload"
 	case figure.Rate:

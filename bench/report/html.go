@@ -127,8 +127,10 @@ func (d *Data) subjectRows() [][]string {
 // partDescription explains how a part was measured.
 func partDescription(p figure.Part) string {
 	switch p {
+	case figure.Daily:
+		return "Jobs that fire at most once a minute are claimed at their fire time by default, so their lateness includes a commit. Each burst consists of different daily cron jobs with default options."
 	case figure.Base:
-		return "Every system runs the same jobs. Lateness is the time from a fire time to the start of its handler. Values are medians of the repeated runs, and the tables also show the range."
+		return "Every system runs the same jobs, and belfry claims them ahead of their fire times. Lateness is the time from a fire time to the start of its handler. Values are medians of the repeated runs, and the tables also show the range."
 	case figure.Rate:
 		return "The number of jobs grows while the interval stays the same. A line ends at the rate at which the system missed triggers."
 	case figure.Jobs:
@@ -136,7 +138,7 @@ func partDescription(p figure.Part) string {
 	case figure.Pods, figure.Handler, figure.Payload:
 		return "All other parameters are the same as in the base workload."
 	case figure.Ceiling:
-		return "Maximum throughput is the highest trigger rate with no missing or duplicate executions and p99 lateness under 50 ms. The search aims for a precision of 15%, and the notes give the lowest rate that failed. The percentage compares the write rate at that throughput with the rate that the store reaches without a scheduler."
+		return "Maximum throughput is the highest trigger rate with no missing or duplicate executions and p99 lateness under 50 ms. belfry claims these jobs ahead. The search aims for a precision of 15%, and the notes give the lowest rate that failed. The percentage compares the write rate at that throughput with the rate that the store reaches without a scheduler."
 	case figure.Tasks:
 		return "The first pod submits tasks from 64 goroutines, with one call for each task. All pods run the tasks with an empty handler. The delay from submit to start is measured at a steady rate. The handlers count missing and duplicate executions. Named workloads, such as drain and overload, differ as described in bench/README.md."
 	case figure.TakeOver:

@@ -39,7 +39,7 @@ func keyMeasures(p figure.Part) []figure.Measure {
 		return slices.DeleteFunc(columns(p), func(m figure.Measure) bool { return m == figure.Executions })
 	case figure.TakeOver, figure.Stall:
 		return append([]figure.Measure{figure.TakeOverMS, figure.RecoveryMS}, faultCosts()...)
-	case figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload:
+	case figure.Daily, figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload:
 	}
 	return []figure.Measure{figure.LateP50, figure.LateP99, figure.PodsCPU, figure.Missing, figure.MissingUnexplained, figure.Duplicates}
 }

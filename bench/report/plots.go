@@ -185,7 +185,7 @@ func (d *Data) plots(p figure.Part) []chart.Plot {
 	all := d.part(p)
 	var plots []chart.Plot
 	switch p {
-	case figure.Base:
+	case figure.Daily, figure.Base:
 		for _, a := range arrivals(all) {
 			plots = append(plots, d.lateness("Lateness, "+a.name(), a.among(all)))
 		}

@@ -61,9 +61,9 @@ func TestText(t *testing.T) {
 		"  lateness p99  ",
 		"16.5 ms (11-22)", // the eleventh measure for the first store, over two repeats
 		"\nnote: belfry, etcd, base: failed: no server\n",
-		"\nnote: belfry, redis, base: a <note>\n",
+		"\nnote: belfry, redis, daily: a <note>\n",
 		"\nnote: belfry, etcd, jobs: skipped: no time\n",
-		"\nnote: in 67 of 90 runs other programs used more than 20% of the machine's CPU\n  (up to 50%), ",
+		"\nnote: in 73 of 98 runs other programs used more than 20% of the machine's CPU\n  (up to 50%), ",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in\n%s", want, &text)

@@ -23,6 +23,7 @@ func (d *Data) headlines() []headline {
 		mostJobs = withWorkload(d.part(figure.Jobs), all[len(all)-1])
 	}
 	return append([]headline{
+		{"lateness p99, daily jobs", plottable(d.part(figure.Daily)), figure.LateP99, ""},
 		{"maximum triggers, burst", plottable(burst.among(ceiling)), figure.CeilingRate, ""},
 		{"maximum triggers, spread", plottable(spread.among(ceiling)), figure.CeilingRate, ""},
 		{"lateness p99, burst", plottable(burst.among(base)), figure.LateP99, ""},

@@ -69,6 +69,7 @@ func compareFlags() []cli.Flag {
 		&cli.IntFlag{Name: "repeat", Value: 3, Usage: "`NUMBER` of times to run the main benchmark on each backend; 0 is allowed if --tasks or --task-workloads is set"},
 		&cli.StringFlag{Name: "sweep-arrival", Usage: "`PATTERN` of the fire times in a parameter sweep: \"boundary\", \"spread\" or \"both\". A sweep measures each value of a flag that lists several values. The default is the first pattern of the main benchmark (see --arrival)"},
 		&cli.IntFlag{Name: "sweep-repeat", Value: 1, Usage: "`NUMBER` of times to measure each value when a flag lists several values, as in \"--rate 1000,4000\". Also sets the number of runs for --tasks and --task-workloads"},
+		&cli.BoolFlag{Name: "daily", Usage: "also measure bursts of daily jobs with default options, which are claimed at their fire time. All other jobs of the benchmark are claimed ahead"},
 		&cli.IntFlag{Name: "tasks", Usage: "also benchmark one-off tasks, using this `NUMBER` of tasks for each throughput measurement (up to 1000000)"},
 		&cli.StringFlag{Name: "task-workloads", Usage: "comma-separated `LIST` of task workloads to run on Redis, etcd and Raft: \"mixed\" (see --tasks), \"submit\", \"drain\", \"enqueue\", \"batch\", \"size\", \"expiry\", \"overload\", \"wait-small\", \"wait-usual\", \"busy-plain\", \"busy-tenants\", \"busy-limit\", \"busy-ordered\", \"group-reads\" (Redis only), \"network\", \"cost-4\", \"cost-40\" or \"cost-120\". The last eleven set their own pods, concurrency and duration. To set the number of tasks, write \"NAME=NUMBER\""},
 		&cli.DurationFlag{Name: "task-timeout", Value: 3 * time.Minute, Usage: "maximum `DURATION` for which each of --task-workloads submits tasks or waits for them to run. A workload that reaches this limit reports partial results"},
@@ -148,8 +149,8 @@ func newComparison(env *cmdutil.Env, c *cli.Context) (*bench.Comparison, error) 
 		},
 		Rates: sweepValues(rates), Pods: sweepValues(pods), Handlers: sweepValues(handlers), Payloads: sweepValues(payloads), Jobs: jobs, Idle: c.Duration("idle"),
 		Tasks: c.Int("tasks"), Limits: c.Duration("limits"), Ceiling: c.Bool("find-ceiling"), TakeOver: c.Bool("take-over"), Stall: c.Duration("stall"),
-		TaskTimeout: c.Duration("task-timeout"),
-		Budget:      c.Duration("within"), Told: func(x bench.Progress) { printProgress(env, x) },
+		Daily: c.Bool("daily"), TaskTimeout: c.Duration("task-timeout"),
+		Budget: c.Duration("within"), Told: func(x bench.Progress) { printProgress(env, x) },
 	}
 	for _, text := range cmdutil.ParseList(c.String("task-workloads")) {
 		load, err := bench.ParseTaskLoad(text)
