@@ -118,7 +118,12 @@ func (c *Comparison) Run(ctx context.Context) (*figure.File, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	diskSync, err := measureDiskSync()
+	if err != nil {
+		return nil, err
+	}
 	v := newComparisonRun(c)
-	err := v.all(ctx, v.run)
+	v.file.Machine.DiskSyncMS = millis(diskSync)
+	err = v.all(ctx, v.run)
 	return v.file, err
 }

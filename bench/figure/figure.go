@@ -135,6 +135,10 @@ type Machine struct {
 	Go        string `json:"go"`
 	GOGC      uint64 `json:"gogc_percent,omitempty"`
 	Processes int    `json:"processes,omitempty"` // number of processes that hosted the pods
+
+	// DiskSyncMS is the median time to append 4 KiB to a file in the temporary directory and sync it.
+	// It is 0 if it was not measured.
+	DiskSyncMS float64 `json:"disk_sync_ms,omitempty"`
 }
 
 // Workload describes the load that a run applied.

@@ -51,7 +51,11 @@ func machineText(m figure.Machine) string {
 	if m.Kernel != "" {
 		text += " " + m.Kernel
 	}
-	return text + ", " + m.Go
+	text += ", " + m.Go
+	if m.DiskSyncMS > 0 {
+		text += ", disk sync " + quantity(m.DiskSyncMS, "ms")
+	}
+	return text
 }
 
 // part returns the summaries that belong to p.
