@@ -55,6 +55,8 @@ type Figure struct {
 	LeftOut  string   `json:"left_out,omitempty"` // why the run was skipped; a skipped run is not a failure
 	Notes    []string `json:"notes,omitempty"`    // caveats for interpreting the measures
 	Measures Measures `json:"measures,omitempty"`
+
+	Unsupported bool `json:"unsupported,omitempty"` // the run was left out because the subject lacks the feature
 }
 
 // Belfry is the [Subject] name that identifies belfry among other schedulers.

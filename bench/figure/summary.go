@@ -33,6 +33,8 @@ type Summary struct {
 	LeftOut  []string           `json:"left_out,omitempty"` // distinct reasons why repeats were skipped
 	Notes    []string           `json:"notes,omitempty"`    // distinct notes of all repeats
 	Measures map[Measure]Spread `json:"measures,omitempty"`
+
+	Unsupported bool `json:"unsupported,omitempty"` // see [Figure.Unsupported]
 }
 
 // repeatKey groups figures that are repeats of the same run. A summary takes its version and store
@@ -73,6 +75,7 @@ func Summarize(figures []Figure) []Summary {
 
 func (s *Summary) add(f Figure) {
 	s.Repeats++
+	s.Unsupported = s.Unsupported || f.Unsupported
 	if f.Failed != "" {
 		s.Failed = append(s.Failed, f.Failed)
 	}

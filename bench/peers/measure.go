@@ -81,7 +81,8 @@ func (o *options) figure(ctx context.Context, p *peer, t task, repeat int, say f
 	x := figure.Figure{Part: t.part, Notes: p.notes, Workload: t.workload.Info(), Repeat: repeat}
 	m, told, notes, err := o.run(ctx, p, t, repeat, say)
 	x.Measures, x.Subject, x.Notes = m, p.subject(&t.workload, told), slices.Concat(p.notes, notes)
-	if _, cannot := errors.AsType[cannotError](err); cannot || errors.Is(err, exec.ErrNotFound) {
+	_, x.Unsupported = errors.AsType[cannotError](err)
+	if x.Unsupported || errors.Is(err, exec.ErrNotFound) {
 		x.LeftOut = err.Error()
 	} else if err != nil {
 		x.Failed = err.Error()

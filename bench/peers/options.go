@@ -34,7 +34,7 @@ func parse(args []string, help io.Writer) (*options, error) {
 	o := &options{}
 	f := flag.NewFlagSet("peers", flag.ContinueOnError)
 	f.SetOutput(help)
-	names := f.String("peer", "", "comma-separated schedulers to run; default all (see -list)")
+	names := f.String("peer", "", "comma-separated schedulers to run; default all (see -list). NAME@redis-always or NAME@redis-aof gives Redis persistence")
 	f.IntVar(&o.workload.Pods, "pods", 4, "number of pods, each in its own process")
 	jobs := f.String("jobs", "1000", "number of jobs, or a comma-separated list to sweep; with -find-ceiling, the number to start from")
 	f.DurationVar(&o.workload.Every, "every", time.Second, "interval between a job's fire times")
@@ -120,19 +120,26 @@ func (o *options) check(names, output string) error {
 	return err
 }
 
-// choose returns the peers in a comma-separated list of names, or all peers if the list is empty.
+// choose returns the peers in a comma-separated list of NAME or NAME@SERVER, or all peers if the list
+// is empty.
 func choose(names string) ([]peer, error) {
 	all := peers()
 	if names == "" {
 		return all, nil
 	}
 	var chosen []peer
-	for name := range strings.SplitSeq(names, ",") {
-		i := slices.IndexFunc(all, func(p peer) bool { return p.name == strings.TrimSpace(name) })
+	for entry := range strings.SplitSeq(names, ",") {
+		name, server, hasServer := strings.Cut(strings.TrimSpace(entry), "@")
+		i := slices.IndexFunc(all, func(p peer) bool { return p.name == name })
 		if i < 0 {
 			return nil, fmt.Errorf("peer: %q is not known; use %s", name, strings.Join(peerNames(), ", "))
 		}
-		chosen = append(chosen, all[i])
+		p := all[i]
+		if hasServer && (p.store != redis || !strings.HasPrefix(server, string(redis)) || !slices.Contains(bench.Servers(), server)) {
+			return nil, fmt.Errorf("peer: %s cannot run on %q; use redis, redis-aof or redis-always, and only for a scheduler on Redis", name, server)
+		}
+		p.server = server
+		chosen = append(chosen, p)
 	}
 	return chosen, nil
 }

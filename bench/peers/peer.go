@@ -19,7 +19,8 @@ type peer struct {
 	about  string // one-line description
 	module string // Go module whose version is reported
 	store  storeKind
-	alone  bool // the scheduler has no cluster mode, so one pod runs all jobs
+	server string // the variant of a Redis store, as bench.Servers names it; empty for no persistence
+	alone  bool   // the scheduler has no cluster mode, so one pod runs all jobs
 
 	settings func(w *bench.Workload) []figure.Fact
 	notes    []string                      // caveats for interpreting the results
@@ -74,11 +75,13 @@ func (p *peer) forTasks() peer {
 	return t
 }
 
+func (p *peer) storeName() string { return cmp.Or(p.server, string(p.store)) }
+
 // config returns the benchmark configuration for p.
 func (p *peer) config() bench.Config {
 	c := bench.Config{Address: "memory", Command: hostProcess, Wait: startWithin, Peer: &bench.Peer{Name: p.name, Open: p.open, Settled: p.settled}}
 	if p.store == redis {
-		c.Address = "start:redis"
+		c.Address = "start:" + p.storeName()
 	}
 	return c
 }
@@ -87,7 +90,7 @@ func (p *peer) config() bench.Config {
 func (p *peer) subject(w *bench.Workload, told []figure.Fact) figure.Subject {
 	s := figure.Subject{Name: p.name, Version: version(p.module), Settings: p.settings(w)}
 	if p.store != noStore {
-		s.Store = string(p.store)
+		s.Store = p.storeName()
 	}
 	s.Tell(told)
 	return s

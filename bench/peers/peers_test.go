@@ -126,6 +126,18 @@ func TestDrain(t *testing.T) {
 	}
 }
 
+// TestDurableRedis checks that a peer gets the Redis server that its name selects.
+func TestDurableRedis(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts servers")
+	}
+	require(t, redis)
+	s := measured(t, "-peer", "asynq@redis-always", "-pods", "1", "-tasks", "20", "-task-workload", "enqueue").Figures[0].Subject
+	if s.String() != "asynq, redis-always" || !slices.Contains(s.Settings, figure.Fact{Name: "appendfsync", Value: "always"}) {
+		t.Errorf("got %+v", s)
+	}
+}
+
 // TestPeersWithoutTasks checks that the task benchmark leaves out the peers that have no tasks.
 func TestPeersWithoutTasks(t *testing.T) {
 	for _, p := range peers() {
@@ -189,7 +201,7 @@ func compareWithEvidence(t *testing.T, dir string, m figure.Measures) {
 // out, not as failed.
 func TestUnsupportedWorkload(t *testing.T) {
 	file := measured(t, "-peer", "asynq", "-arrival", "spread")
-	if len(file.Figures) != 1 || !strings.Contains(file.Figures[0].LeftOut, "use -arrival boundary") || file.Figures[0].Failed != "" {
+	if len(file.Figures) != 1 || !strings.Contains(file.Figures[0].LeftOut, "use -arrival boundary") || !file.Figures[0].Unsupported || file.Figures[0].Failed != "" {
 		t.Errorf("figures: %+v", file.Figures)
 	}
 }
@@ -197,6 +209,8 @@ func TestUnsupportedWorkload(t *testing.T) {
 func TestParseRefuses(t *testing.T) {
 	for args, want := range map[string]string{
 		"-peer chronos":          `peer: "chronos" is not known`,
+		"-peer river@redis":      `river cannot run on "redis"`,
+		"-peer asynq@etcd":       `asynq cannot run on "etcd"`,
 		"-output xml":            `output: "xml" is not known`,
 		"-repeat 0":              "repeat: 0 is out of range",
 		"-pods 0":                "pods: 0 is out of range",

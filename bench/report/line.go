@@ -12,6 +12,9 @@ func Line(f *figure.Figure) string {
 	if f.Failed != "" {
 		return "failed: " + f.Failed
 	}
+	if f.Unsupported {
+		return "not supported: " + f.LeftOut
+	}
 	if f.LeftOut != "" {
 		return "skipped: " + f.LeftOut
 	}

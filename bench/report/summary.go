@@ -93,7 +93,7 @@ func (h *headline) cell(subject figure.Subject) string {
 		return quantity(v.Median+s.Measures[h.plus].Median, info.Unit)
 	case len(s.Failed) > 0:
 		return failedCell
-	case len(s.LeftOut) > 0:
+	case len(s.LeftOut) > 0 && !s.Unsupported:
 		return skippedCell
 	}
 	return notApplicable

@@ -54,6 +54,10 @@ func (d *Data) notes() []string {
 			add(fmt.Sprintf("%s, %s: failed: %s", s.Subject, s.Part, why))
 		}
 		for _, why := range s.LeftOut {
+			if s.Unsupported {
+				add(fmt.Sprintf("%s, %s: not supported: %s", s.Subject, s.Part, why))
+				continue
+			}
 			if len(s.Measures) > 0 {
 				add("some results have fewer repeats than requested: " + why)
 				continue

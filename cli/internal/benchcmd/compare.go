@@ -52,7 +52,7 @@ Benchmarks that were skipped because of --within do not count as failures.
 func compareFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "backends", Usage: "comma-separated `LIST` of backends to compare; by default, all available backends are compared. Each entry is \"memory\", \"raft:1\", \"raft:3\" or a URL. To name a URL in the report, write \"NAME=URL\". The entries \"redis\", \"redis-aof\", \"redis-always\", \"etcd\" and \"etcd:3\" are also valid if --start is set"},
-		&cli.StringFlag{Name: "peers", Usage: "comma-separated `LIST` of other schedulers to measure, such as \"gocron,asynq,river,go-quartz\". The belfry-peers program must be in PATH, or BELFRY_PEERS must be set to its path"},
+		&cli.StringFlag{Name: "peers", Usage: "comma-separated `LIST` of other schedulers to measure, such as \"gocron,asynq,river,go-quartz\". Their Redis has no persistence, unless an entry names another server, as in \"asynq@redis-always\". The belfry-peers program must be in PATH, or BELFRY_PEERS must be set to its path"},
 		&cli.StringFlag{Name: "against", Usage: "compare this build of belfry with another build; `PROGRAM` is the path of the other binary"},
 		&cli.BoolFlag{Name: "start", Usage: "start local Redis and etcd servers for the comparison. If the server binaries are not in PATH, set BELFRY_REDIS_SERVER and BELFRY_ETCD to their locations"},
 		&cli.StringFlag{Name: "arrival", Value: "both", Usage: "`PATTERN` of the fire times: \"boundary\" (all jobs fire at the same instant), \"spread\" (fire times are evenly spaced) or \"both\""},
