@@ -44,6 +44,7 @@ type Comparison struct {
 	CeilingArrivals []Arrival // arrival patterns for the searches; the default is Arrivals
 
 	TaskLoads   []TaskLoad    // named task workloads
+	TaskPods    int           // pods of the TaskLoads that have no number of their own, except "mixed"; 0 means Workload.Pods
 	TaskTimeout time.Duration // see [Workload.TaskTimeout]; required with TaskLoads
 
 	// Budget is the total time limit, or 0 for none. Under a limit, every experiment first runs once

@@ -95,6 +95,7 @@ func (c *Comparison) taskLoadRuns(load TaskLoad, repeats int) []task {
 		return c.repeated(figure.Tasks, repeats, w)
 	}
 	w.TaskTimeout = c.TaskTimeout
+	w.Pods = cmp.Or(c.TaskPods, w.Pods)
 	if d := spec.dispatch; spec.isDispatch() {
 		w.Pods, w.Concurrency = d.pods, d.workers
 		w.Warmup, w.Window = d.warmup, cmp.Or(d.window, w.Window)

@@ -56,13 +56,13 @@ func TestDispatchRuns(t *testing.T) {
 	t.Parallel()
 	c := Comparison{
 		Entrants: []Entrant{{Name: "redis", Address: "start:redis"}, {Name: "raft", Address: "raft:3"}, {Name: "asynq", Program: "peers"}},
-		Workload: taskWorkloadForTest(), TaskLoads: []TaskLoad{{"wait-small", 0}, {"busy-limit", 0}, {"group-reads", 0}}, TaskTimeout: time.Minute,
+		Workload: taskWorkloadForTest(), TaskLoads: []TaskLoad{{"wait-small", 0}, {"busy-limit", 0}, {"group-reads", 0}, {"drain", 0}}, TaskPods: 3, TaskTimeout: time.Minute,
 	}
 	var got []string
 	for _, x := range c.tasks() {
 		got = append(got, fmt.Sprintf("%s %dx%d", x.system.Name, x.workload.Pods, x.workload.Concurrency))
 	}
-	want := []string{"redis 16x2", "raft 16x2", "asynq 16x2", "redis 4x10", "raft 4x10", "redis 1x256"}
+	want := []string{"redis 16x2", "raft 16x2", "asynq 16x2", "redis 4x10", "raft 4x10", "redis 1x256", "redis 3x256", "raft 3x256", "asynq 3x256"}
 	if err := c.Validate(); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v", got, err)
 	}

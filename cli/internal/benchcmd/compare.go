@@ -72,6 +72,7 @@ func compareFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "daily", Usage: "also measure bursts of daily jobs with default options, which are claimed at their fire time. All other jobs of the benchmark are claimed ahead"},
 		&cli.IntFlag{Name: "tasks", Usage: "also benchmark one-off tasks, using this `NUMBER` of tasks for each throughput measurement (up to 1000000)"},
 		&cli.StringFlag{Name: "task-workloads", Usage: "comma-separated `LIST` of task workloads to run on Redis, etcd and Raft: \"mixed\" (see --tasks), \"submit\", \"drain\", \"enqueue\", \"batch\", \"size\", \"expiry\", \"overload\", \"wait-small\", \"wait-usual\", \"busy-plain\", \"busy-tenants\", \"busy-limit\", \"busy-ordered\", \"group-reads\" (Redis only), \"network\", \"cost-4\", \"cost-40\" or \"cost-120\". The last eleven set their own pods, concurrency and duration. To set the number of tasks, write \"NAME=NUMBER\""},
+		&cli.IntFlag{Name: "task-pods", Usage: "`NUMBER` of pods for the --task-workloads from \"submit\" to \"overload\". The default is the first value of --pods"},
 		&cli.DurationFlag{Name: "task-timeout", Value: 3 * time.Minute, Usage: "maximum `DURATION` for which each of --task-workloads submits tasks or waits for them to run. A workload that reaches this limit reports partial results"},
 		&cli.BoolFlag{Name: "find-ceiling", Usage: "search for the maximum throughput of each backend"},
 		&cli.StringFlag{Name: "ceiling-arrival", Usage: "`PATTERN` of the fire times for --find-ceiling: \"boundary\", \"spread\" or \"both\". The default is the value of --arrival"},
@@ -149,7 +150,7 @@ func newComparison(env *cmdutil.Env, c *cli.Context) (*bench.Comparison, error) 
 		},
 		Rates: sweepValues(rates), Pods: sweepValues(pods), Handlers: sweepValues(handlers), Payloads: sweepValues(payloads), Jobs: jobs, Idle: c.Duration("idle"),
 		Tasks: c.Int("tasks"), Limits: c.Duration("limits"), Ceiling: c.Bool("find-ceiling"), TakeOver: c.Bool("take-over"), Stall: c.Duration("stall"),
-		Daily: c.Bool("daily"), TaskTimeout: c.Duration("task-timeout"),
+		Daily: c.Bool("daily"), TaskPods: c.Int("task-pods"), TaskTimeout: c.Duration("task-timeout"),
 		Budget: c.Duration("within"), Told: func(x bench.Progress) { printProgress(env, x) },
 	}
 	for _, text := range cmdutil.ParseList(c.String("task-workloads")) {
