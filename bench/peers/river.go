@@ -149,7 +149,10 @@ func runRiver(ctx context.Context, p *bench.PeerPod, ready func()) error {
 			return riverArgs{Job: n}, &river.InsertOpts{MaxAttempts: 1}
 		}, nil))
 	}
-	return runRiverClient(ctx, p, riverPool, &river.Config{Workers: workers, PeriodicJobs: jobs}, func(*riverClient) { ready() })
+	// The only effect of TestOnly is that a new leader starts its services without random pauses. They
+	// can add up to more than the warm-up, and the first triggers would then count as missing.
+	config := &river.Config{Workers: workers, PeriodicJobs: jobs, TestOnly: true}
+	return runRiverClient(ctx, p, riverPool, config, func(*riverClient) { ready() })
 }
 
 type riverClient = river.Client[pgx.Tx]
