@@ -3,6 +3,7 @@ package chart
 import (
 	"math"
 	"strconv"
+	"strings"
 )
 
 // A Board is a bar chart that compares systems on several measures. It has one row per system and
@@ -12,7 +13,7 @@ type Board struct {
 	Rows  []Entry
 }
 
-// A Head is the heading of a column of bars.
+// A Head is the heading of a column of bars. Its title may have several lines.
 type Head struct{ Title, Text string }
 
 // An Entry is one row of a [Board]. It holds the results for one system under test.
@@ -33,6 +34,7 @@ type Cell struct {
 const (
 	boardWidth  = 868
 	boardHead   = 48
+	boardLine   = 16 // a line of a heading
 	boardRow    = 26
 	boardBar    = 14
 	boardApart  = 12
@@ -45,13 +47,21 @@ func (b Board) size() (w, h float64) {
 	if len(b.Rows) == 0 {
 		return 0, 0
 	}
-	h = boardHead + boardRow*float64(len(b.Rows))
+	h = b.headHeight() + boardRow*float64(len(b.Rows))
 	for _, r := range b.Rows {
 		if r.Apart {
 			h += boardApart
 		}
 	}
 	return boardWidth, h
+}
+
+func (b Board) headHeight() float64 {
+	breaks := 0
+	for _, head := range b.Heads {
+		breaks = max(breaks, strings.Count(head.Title, "\n"))
+	}
+	return float64(boardHead + boardLine*breaks)
 }
 
 func (b Board) draw(c *canvas) {
@@ -62,8 +72,12 @@ func (b Board) draw(c *canvas) {
 	across := (boardWidth - names) / float64(len(b.Heads))
 	for i, head := range b.Heads {
 		left := names + across*float64(i) + boardGap
-		c.text(left, 12, "", "title", head.Title)
-		c.text(left, 28, "", "faint", head.Text)
+		y := 12.0
+		for line := range strings.SplitSeq(head.Title, "\n") {
+			c.text(left, y, "", "title", line)
+			y += boardLine
+		}
+		c.text(left, y, "", "faint", head.Text)
 		b.column(c, i, left, across-boardGap)
 	}
 	b.each(func(r Entry, middle float64) {
@@ -76,7 +90,7 @@ const boardFontScale = 1.2
 
 // each calls do for every row, with the y coordinate of the row's center.
 func (b Board) each(do func(r Entry, middle float64)) {
-	y := float64(boardHead)
+	y := b.headHeight()
 	for _, r := range b.Rows {
 		if r.Apart {
 			y += boardApart

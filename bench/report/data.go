@@ -58,6 +58,13 @@ func machineText(m figure.Machine) string {
 	return text
 }
 
+// shortMachineText is like machineText without the kernel, for places with little room.
+func (d *Data) shortMachineText() string {
+	m := d.Machine
+	m.Kernel = ""
+	return machineText(m)
+}
+
 // part returns the summaries that belong to p.
 func (d *Data) part(p figure.Part) []figure.Summary {
 	var all []figure.Summary

@@ -14,13 +14,13 @@ func (d *Data) File() *figure.File {
 	return &figure.File{Format: figure.Format, Made: d.Made, Machine: d.Machine, Figures: d.Figures}
 }
 
-// WriteFiles writes report.html, report.json and comparison.svg to dir, and cost.svg if a cost
-// workload was measured. It creates dir if necessary.
+// WriteFiles writes report.html, report.json, report.md and comparison.svg to dir, and cost.svg if a
+// cost workload was measured. It creates dir if necessary.
 func (d *Data) WriteFiles(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // reports contain no secrets
 		return fmt.Errorf("write the report: %w", err)
 	}
-	files := map[string]func(io.Writer) error{"report.json": d.File().Write, "report.html": d.WriteHTML, "comparison.svg": d.WriteSVG}
+	files := map[string]func(io.Writer) error{"report.json": d.File().Write, "report.html": d.WriteHTML, "report.md": d.writeMarkdown, "comparison.svg": d.WriteSVG}
 	if len(d.costPlots()) > 0 {
 		files["cost.svg"] = d.writeCostSVG
 	}

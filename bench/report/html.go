@@ -140,7 +140,7 @@ func partDescription(p figure.Part) string {
 	case figure.Ceiling:
 		return "Maximum throughput is the highest trigger rate with no missing or duplicate executions and p99 lateness under 50 ms. belfry claims these jobs ahead. The search aims for a precision of 15%, and the notes give the lowest rate that failed. The percentage compares the write rate at that throughput with the rate that the store reaches without a scheduler."
 	case figure.Tasks:
-		return "The first pod submits tasks from 64 goroutines, with one call for each task. All pods run the tasks with an empty handler. The delay from submit to start is measured at a steady rate. The handlers count missing and duplicate executions. Named workloads, such as drain and overload, differ as described in bench/README.md."
+		return "The first pod submits tasks from 64 goroutines, with one call for each task. All pods run the tasks with an empty handler. The delay from submit to start is measured at a steady rate. The handlers count missing and duplicate executions. Named workloads, such as drain and network, differ as described in bench/README.md."
 	case figure.TakeOver:
 		return "One pod is killed with SIGKILL. On embedded Raft with three or more voters, the killed pod is the leader. A start counts as late if it is delayed by more than 250 ms."
 	case figure.Stall:

@@ -178,16 +178,16 @@ func TestPicture(t *testing.T) {
 	text := svg.String()
 	rate := slices.IndexFunc(figure.Infos(), func(i figure.Info) bool { return i.Measure == figure.CeilingRate })
 	for _, want := range []string{
-		">belfry compared with other Go schedulers</text>", ">Lateness at 100 triggers/s</text>", ">123, 0.5% missing, 15% twice</text>", ">250</text>", ">no store</tspan>",
+		">belfry compared with other Go schedulers</text>", ">100 jobs due at once</text>", ">123, 0.5% missing, 15% twice</text>", ">250</text>", ">no store</tspan>",
 		">not measured</text>", "Other programs used up to 50% of the machine",
-		fmt.Sprintf(">%v</text>", math.Round(1.5*float64(rate+1))), // median of the maximum throughput over two repeats; see fileForTest
+		fmt.Sprintf(">%v (ahead)</text>", math.Round(1.5*float64(rate+1))), // median of the maximum throughput over two repeats; see fileForTest
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in the picture:\n%s", want, text)
 		}
 	}
-	if n := strings.Count(text, ">redis</tspan>"); n != 1 || strings.Index(text, ">redis<") > strings.Index(text, ">cron<") {
-		t.Errorf("redis appears in the chart %d times, want once, above cron", n)
+	if n := strings.Count(text, ">redis</tspan>"); n != 2 || strings.Index(text, ">redis<") > strings.Index(text, ">cron<") {
+		t.Errorf("redis appears in the chart %d times, want once for jobs and once for tasks, and first", n)
 	}
 	f.Figures = nil
 	svg.Reset()

@@ -18,10 +18,7 @@ type headline struct {
 func (d *Data) headlines() []headline {
 	const burst, spread = arrival(false), arrival(true)
 	base, ceiling, tasks := d.part(figure.Base), d.part(figure.Ceiling), d.taskLoad("")
-	var mostJobs []figure.Summary
-	if all := workloads(d.part(figure.Jobs)); len(all) > 0 {
-		mostJobs = withWorkload(d.part(figure.Jobs), all[len(all)-1])
-	}
+	mostJobs := d.mostJobs()
 	return append([]headline{
 		{"lateness p99, daily jobs", plottable(d.part(figure.Daily)), figure.LateP99, ""},
 		{"maximum triggers, burst", plottable(burst.among(ceiling)), figure.CeilingRate, ""},
@@ -39,6 +36,15 @@ func (d *Data) headlines() []headline {
 		{"recovery, frozen store", d.part(figure.Stall), figure.RecoveryMS, ""},
 		{"changes, store alone", d.part(figure.Limit), figure.LimitRate, ""},
 	}, d.taskLoadHeadlines()...)
+}
+
+// mostJobs returns the summaries for the largest number of jobs.
+func (d *Data) mostJobs() []figure.Summary {
+	all := workloads(d.part(figure.Jobs))
+	if len(all) == 0 {
+		return nil
+	}
+	return withWorkload(d.part(figure.Jobs), all[len(all)-1])
 }
 
 // taskLoadHeadlines returns the main results of the named task workloads.
@@ -90,7 +96,11 @@ func (h *headline) cell(subject figure.Subject) string {
 	switch v, there := s.Measures[h.measure]; {
 	case there:
 		info, _ := figure.Describe(h.measure)
-		return quantity(v.Median+s.Measures[h.plus].Median, info.Unit)
+		sum := v.Median + s.Measures[h.plus].Median
+		if info.Unit == "1/s" && sum >= 1000 {
+			sum = threeDigits(sum)
+		}
+		return quantity(sum, info.Unit)
 	case len(s.Failed) > 0:
 		return failedCell
 	case len(s.LeftOut) > 0 && !s.Unsupported:
@@ -100,16 +110,27 @@ func (h *headline) cell(subject figure.Subject) string {
 }
 
 // summary returns one table with the main results of all experiments.
-func (d *Data) summary() *table {
-	subjects := slices.Concat(firstPerSubject(measured(d.Summaries)))
+func (d *Data) summary() *table { return headlineTable(d.headlines(), d.measuredSubjects(), d.label) }
+
+// measuredSubjects returns the subjects that have results, with belfry first.
+func (d *Data) measuredSubjects() []figure.Subject {
+	var subjects []figure.Subject
+	for _, s := range slices.Concat(firstPerSubject(measured(d.Summaries))) {
+		subjects = append(subjects, s.Subject)
+	}
+	return subjects
+}
+
+// headlineTable returns a table with a column for each subject. It omits rows without results.
+func headlineTable(rows []headline, subjects []figure.Subject, label func(figure.Subject) string) *table {
 	t := &table{Heads: []string{""}}
 	for _, s := range subjects {
-		t.Heads = append(t.Heads, d.label(s.Subject))
+		t.Heads = append(t.Heads, label(s))
 	}
-	for _, h := range d.headlines() {
+	for _, h := range rows {
 		row := []string{h.title}
 		for _, s := range subjects {
-			row = append(row, h.cell(s.Subject))
+			row = append(row, h.cell(s))
 		}
 		t.add(row)
 	}

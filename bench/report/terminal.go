@@ -89,11 +89,11 @@ func (t *table) blocks() []table {
 	return blocks
 }
 
-// write writes the table below a title, or nothing if the table has no values.
+// write writes the table below an optional title, or nothing if the table has no values.
 func (t *table) write(out io.Writer, title string) {
 	for n, block := range t.blocks() {
 		fmt.Fprintln(out)
-		if n == 0 {
+		if n == 0 && title != "" {
 			writeWrapped(out, title)
 		}
 		lines, widths := block.grid()

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/bench/figure"
@@ -43,11 +44,8 @@ func (d *Data) notes() []string {
 			all = append(all, text)
 		}
 	}
-	for _, n := range d.Notes {
+	for _, n := range d.conditions() {
 		add(n)
-	}
-	if runs, most := d.noisyRuns(); runs > 0 {
-		add(fmt.Sprintf("in %d of %d runs other programs used more than %d%% of the machine's CPU (up to %.0f%%), so those results understate performance", runs, len(d.Figures), figure.MuchOfCore, most))
 	}
 	for _, s := range d.Summaries {
 		for _, why := range s.Failed {
@@ -67,6 +65,15 @@ func (d *Data) notes() []string {
 		for _, n := range s.Notes {
 			add(fmt.Sprintf("%s, %s: %s", s.Subject, s.Part, n))
 		}
+	}
+	return all
+}
+
+// conditions returns the warnings about the input files and about other load on the machine.
+func (d *Data) conditions() []string {
+	all := slices.Clone(d.Notes)
+	if runs, most := d.noisyRuns(); runs > 0 {
+		all = append(all, fmt.Sprintf("in %d of %d runs other programs used more than %d%% of the machine's CPU (up to %.0f%%), so those results understate performance", runs, len(d.Figures), figure.MuchOfCore, most))
 	}
 	return all
 }

@@ -19,7 +19,8 @@ func New(env *cmdutil.Env) *cli.Command {
 		Usage: "benchmark a backend: start latency, resource use, and missed or duplicate runs",
 		Description: `Starts pods as separate processes and stores the jobs. The jobs fire during --warmup and are then
 measured during --for. The jobs are stored in a separate namespace and deleted at the end. With the
-memory backend, all pods share one process.
+memory backend, all pods share one process. The jobs are claimed ahead of their fire times; for the
+default claim of daily jobs, see belfry bench compare --daily.
 
 The results come from records that the handlers write. The exit code is 1 if a trigger was missed or
 executed twice.

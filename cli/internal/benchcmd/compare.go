@@ -21,7 +21,8 @@ func compareCommand(env *cmdutil.Env) *cli.Command {
 		Usage: "run the same workload on several backends and compare the results",
 		Description: `Runs the same jobs on each backend in turn, --repeat times, and reports the median and range of each
 result. By default it measures two arrival patterns: all jobs due at the same instant, and fire
-times spread evenly.
+times spread evenly. These jobs are claimed ahead of their fire times. --daily adds jobs with the
+default claim for a job that fires at most once a minute.
 
 --start starts redis-server and etcd. The redis-aof and redis-always variants write to disk, and
 etcd:3 has three members. raft:3 needs no server, because the first three pods are its voters.
@@ -41,6 +42,7 @@ The exit code is 1 if a benchmark failed, or if belfry executed a trigger twice 
 Benchmarks that were skipped because of --within do not count as failures.
 
   belfry bench compare
+  belfry bench compare --start --backends redis-always,etcd:3,raft:3 --daily --tasks 20000 --brief
   belfry bench compare --start --backends redis,redis-aof,raft:3 --rate 1000,4000,16000 --dir bin/bench
   belfry bench compare --start --find-ceiling --take-over --stall 2s --jobs 1000,100000 --dir bin/bench
   belfry bench compare --start --backends redis --tasks 50000 --repeat 0 --limits 0s`,
@@ -81,6 +83,7 @@ func compareFlags() []cli.Flag {
 		&cli.DurationFlag{Name: "stall", Usage: "simulate an outage by freezing the backend for `DURATION`. The benchmark can freeze only a Raft leader or a server that it started itself"},
 		&cli.DurationFlag{Name: "within", Usage: "maximum `DURATION` of the whole comparison. The backends are measured first, and then the memory backend, other schedulers and repeats. Measurements that would exceed this limit are skipped. By default there is no limit"},
 		&cli.StringSliceFlag{Name: "with", Usage: "`FILE` of saved benchmark results to add to the report; may be repeated"},
+		briefFlag(),
 		dirFlag(),
 		&cli.DurationFlag{Name: cmdutil.FlagWait, Value: 20 * time.Second, Usage: "maximum `DURATION` to wait for each backend"},
 		cmdutil.OutputFlag(),
@@ -152,6 +155,9 @@ func newComparison(env *cmdutil.Env, c *cli.Context) (*bench.Comparison, error) 
 		Tasks: c.Int("tasks"), Limits: c.Duration("limits"), Ceiling: c.Bool("find-ceiling"), TakeOver: c.Bool("take-over"), Stall: c.Duration("stall"),
 		Daily: c.Bool("daily"), TaskPods: c.Int("task-pods"), TaskTimeout: c.Duration("task-timeout"),
 		Budget: c.Duration("within"), Told: func(x bench.Progress) { printProgress(env, x) },
+	}
+	if c.Bool("brief") {
+		out.Told = briefProgress(env)
 	}
 	for _, text := range cmdutil.ParseList(c.String("task-workloads")) {
 		load, err := bench.ParseTaskLoad(text)

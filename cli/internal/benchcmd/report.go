@@ -1,6 +1,7 @@
 package benchcmd
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"time"
@@ -26,13 +27,17 @@ Results from different machines are not comparable, and the report warns about t
 
   belfry bench report bin/bench/report.json
   belfry bench report bin/bench/report.json peers.json --dir docs`,
-		Flags:  []cli.Flag{dirFlag(), cmdutil.OutputFlag()},
+		Flags:  []cli.Flag{briefFlag(), dirFlag(), cmdutil.OutputFlag()},
 		Action: env.Action(runReport),
 	}
 }
 
+func briefFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "brief", Usage: "print only the main results and any problems. The files of --dir have all results and notes"}
+}
+
 func dirFlag() cli.Flag {
-	return &cli.StringFlag{Name: "dir", Usage: "write report.html, report.json and comparison.svg to `DIR`"}
+	return &cli.StringFlag{Name: "dir", Usage: "write report.html, report.json, report.md and comparison.svg to `DIR`"}
 }
 
 func runReport(env *cmdutil.Env, c *cli.Context) error {
@@ -59,10 +64,34 @@ func showFigures(env *cmdutil.Env, c *cli.Context, format string, files []*figur
 			return err
 		}
 	}
-	if format == output.FormatTable {
-		return data.WriteText(env.Stdout)
+	switch {
+	case format != output.FormatTable:
+		return env.Print(c, data.File(), nil)
+	case c.Bool("brief"):
+		return data.WriteBrief(env.Stdout)
 	}
-	return env.Print(c, data.File(), nil)
+	return data.WriteText(env.Stdout)
+}
+
+// briefProgressEvery is the shortest time between two lines of brief progress in a log.
+const briefProgressEvery = time.Minute
+
+// briefProgress returns a function that shows the current benchmark. It leaves no output on a terminal.
+func briefProgress(env *cmdutil.Env) func(bench.Progress) {
+	var printed time.Time
+	return func(x bench.Progress) {
+		terminal := output.IsTerminal(env.Stderr)
+		line := fmt.Sprintf("[%d of %d, %s left] %s: %s", x.Done+1, x.Total, roundSeconds(x.Left), x.Entrant, cmp.Or(x.Workload.TaskLoad, string(x.Part)))
+		switch {
+		case terminal && x.Figure == nil:
+			fmt.Fprint(env.Stderr, line)
+		case terminal:
+			fmt.Fprint(env.Stderr, "\r\x1b[K")
+		case x.Figure == nil && time.Since(printed) >= briefProgressEvery:
+			fmt.Fprintln(env.Stderr, line)
+			printed = time.Now()
+		}
+	}
 }
 
 // printProgress prints a line for each finished benchmark, because a comparison takes minutes.
