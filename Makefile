@@ -291,24 +291,33 @@ ETCD_VERSION := $(shell sed -n 's|.*go.etcd.io/etcd/server/v3 ||p' test/etcdserv
 ETCD := $(CACHE)/etcd-bench-$(ETCD_VERSION)/etcd
 PEERS := bin/belfry-peers
 
-BENCH_BACKENDS ?= redis,redis-aof,etcd:3,raft:3,memory
-BENCH_PEERS ?= gocron,asynq,river,go-quartz
-COMPARE_FLAGS ?= --jobs 25000 --for 3s --limits 500ms --find-ceiling --ceiling-arrival boundary --take-over --stall 2s
+BENCH_BACKENDS ?= redis-always,etcd:3,raft:3,redis
+BENCH_PEERS ?= gocron@redis-always,asynq@redis-always,river,go-quartz,asynq
 BENCH_TASKS ?= 25000
+BENCH_WORKLOADS ?= network,submit=40000,drain=40000,enqueue=3000,batch=40000,size=40000
 
-# Time limit of the benchmark in seconds. Installing and building count towards it, but only up to a
-# third, so that a slow download cannot take the time that the backends need.
-BENCH_SECONDS ?= 1140
-
+# BENCH_SECONDS is an optional time limit for `make bench`. Installing and building count towards it, but
+# only up to a third, so that a slow download cannot take the time that the backends need.
 .PHONY: bench
-bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a report and a chart to bin/bench within 20 minutes
+bench: COMPARE_FLAGS ?= --daily --arrival boundary --for 3s --jobs 25000 --limits 0s --find-ceiling
+bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a report and a chart to bin/bench; takes 25 minutes
 	@$(MAKE) --no-print-directory bench-tools; \
-	setup=$$((SECONDS < $(BENCH_SECONDS) / 3 ? SECONDS : $(BENCH_SECONDS) / 3)); \
+	$(if $(findstring river,$(BENCH_PEERS)),./setup.sh --only postgresql;) \
+	limit=$(or $(BENCH_SECONDS),0); setup=$$((SECONDS < limit / 3 ? SECONDS : limit / 3)); \
 	BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) bin/belfry bench compare --start --backends $(BENCH_BACKENDS) --peers "$(BENCH_PEERS)" \
-		--tasks $(BENCH_TASKS) $(COMPARE_FLAGS) --within $$(($(BENCH_SECONDS) - setup))s --dir bin/bench
+		--tasks $(BENCH_TASKS) --task-workloads "$(BENCH_WORKLOADS)" --task-pods 1 --brief $(COMPARE_FLAGS) \
+		--within $$((limit - setup))s --dir bin/bench; \
+	echo; echo "All results and notes: bin/bench/report.html"
+
+QUICK_BACKENDS ?= redis-always,etcd:3,raft:3
+
+.PHONY: bench-quick
+bench-quick: bench-servers ## compare Redis, etcd and Raft (QUICK_BACKENDS) in one table; takes two minutes after the build
+	@BELFRY_ETCD=$(ETCD) bin/belfry bench compare --start --backends $(QUICK_BACKENDS) --brief --dir bin/bench-quick \
+		--daily --arrival boundary --repeat 1 --warmup 1s --for 2s --limits 0s --tasks 10000 --task-workloads network=200
 
 TASKS_BACKENDS ?= redis,redis-aof,etcd:3,raft:3
-TASKS_WORKLOADS ?= mixed,submit,drain,enqueue,batch,size,expiry,overload,wait-small,wait-usual,busy-plain,busy-tenants,busy-limit,busy-ordered,group-reads,cost-4,cost-40,cost-120
+TASKS_WORKLOADS ?= mixed,submit,drain,enqueue,batch,size,expiry,overload,wait-small,wait-usual,busy-plain,busy-tenants,busy-limit,busy-ordered,group-reads,network,cost-4,cost-40,cost-120
 TASKS_PEERS ?= asynq,river,nats
 TASKS_SIZE ?=
 TASKS_FLAGS ?=
@@ -359,6 +368,8 @@ bench-archive: ## measure the archive with a job that prints 1 GB, with 100,000 
 AGAINST ?= HEAD
 
 .PHONY: bench-against
+bench-against: COMPARE_FLAGS ?= --jobs 25000 --for 3s --limits 500ms --find-ceiling --ceiling-arrival boundary --take-over --stall 2s
+bench-against: BENCH_SECONDS ?= 1140
 bench-against: bench-tools ## compare this tree with the revision AGAINST in alternating runs; writes a report to bin/bench-against
 	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; old="$(CURDIR)/bin/belfry-$(AGAINST)"; \
 	git archive $(AGAINST) | tar -x -C "$$dir"; \
@@ -366,9 +377,12 @@ bench-against: bench-tools ## compare this tree with the revision AGAINST in alt
 	BELFRY_ETCD=$(ETCD) bin/belfry bench compare --start --against "$$old" --backends $(BENCH_BACKENDS) \
 		$(COMPARE_FLAGS) --within $(BENCH_SECONDS)s --dir bin/bench-against
 
+.PHONY: bench-servers
+bench-servers: build $(ETCD)
+	@./setup.sh --only redis-server
+
 .PHONY: bench-tools
-bench-tools: build $(ETCD) ## build or install what the benchmark needs: belfry, etcd, redis-server and the other schedulers
-	./setup.sh --only redis-server
+bench-tools: bench-servers ## build or install what the benchmark needs: belfry, etcd, redis-server and the other schedulers
 	CGO_ENABLED=0 go -C bench/peers build -trimpath -o $(CURDIR)/$(PEERS) .
 
 $(ETCD):
