@@ -294,19 +294,22 @@ PEERS := bin/belfry-peers
 BENCH_BACKENDS ?= redis-always,etcd:3,raft:3,redis
 BENCH_PEERS ?= gocron@redis-always,asynq@redis-always,river,go-quartz,asynq
 BENCH_TASKS ?= 25000
-BENCH_WORKLOADS ?= network,submit=40000,drain=40000,enqueue=3000,batch=40000,size=40000
+
+# These workloads do not run in memory, and some need a server that the benchmark has started.
+STARTED_WORKLOADS := network,submit=40000,drain=40000,enqueue=3000,batch=40000,size=40000
+BENCH_WORKLOADS ?= $(if $(findstring ://,$(BENCH_BACKENDS))$(filter memory,$(BENCH_BACKENDS)),,$(STARTED_WORKLOADS))
 
 # BENCH_SECONDS is an optional time limit for `make bench`. Installing and building count towards it, but
 # only up to a third, so that a slow download cannot take the time that the backends need.
 .PHONY: bench
-bench: COMPARE_FLAGS ?= --daily --arrival boundary --for 3s --jobs 25000 --limits 0s --find-ceiling
+bench: COMPARE_FLAGS ?= --daily --arrival boundary --for 3s --jobs 25000 --limits 0s --find-ceiling \
+	--task-workloads "$(BENCH_WORKLOADS)" --task-pods 1 --brief
 bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a report and a chart to bin/bench; takes 25 minutes
 	@$(MAKE) --no-print-directory bench-tools; \
 	$(if $(findstring river,$(BENCH_PEERS)),./setup.sh --only postgresql;) \
 	limit=$(or $(BENCH_SECONDS),0); setup=$$((SECONDS < limit / 3 ? SECONDS : limit / 3)); \
 	BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) bin/belfry bench compare --start --backends $(BENCH_BACKENDS) --peers "$(BENCH_PEERS)" \
-		--tasks $(BENCH_TASKS) --task-workloads "$(BENCH_WORKLOADS)" --task-pods 1 --brief $(COMPARE_FLAGS) \
-		--within $$((limit - setup))s --dir bin/bench; \
+		--tasks $(BENCH_TASKS) $(COMPARE_FLAGS) --within $$((limit - setup))s --dir bin/bench; \
 	echo; echo "All results and notes: bin/bench/report.html"
 
 QUICK_BACKENDS ?= redis-always,etcd:3,raft:3
