@@ -45,7 +45,9 @@ func (c *Comparison) tasks() []task {
 	var all []task
 	if c.Daily {
 		w := c.Workload
-		w.Daily, w.Spread, w.Idle = true, false, 0
+		w.Daily = true
+		w.Spread = false
+		w.Idle = 0
 		all = c.repeated(figure.Daily, max(c.Repeats, 1), w)
 	}
 	all = append(all, c.repeated(figure.Base, c.Repeats, c.arriving(c.Workload, c.arrivals())...)...)

@@ -38,8 +38,8 @@ type commitGroup struct {
 }
 
 // join calls submit together with the functions of the other proposals in its group, and returns
-// afterwards. A lone proposal does not wait. The caller must call done when Raft has returned the
-// proposal's result.
+// afterwards. It does not wait while no other group is committing or pausing. The caller must call done
+// when Raft has returned the proposal's result.
 func (c *groupCommit) join(submit func()) (done func()) {
 	c.mu.Lock()
 	g, previous := c.open, c.latest
