@@ -154,15 +154,20 @@ func (n *node) handleJoin(ctx context.Context, q joinRequest) (emptyResponse, er
 	case present == nil:
 		n.log.Info("member is joining", slog.String("joins", q.ID), slog.String("at", q.Addr))
 		err = n.awaitConfigChange(ctx, n.raft.AddNonvoter(hraft.ServerID(q.ID), wanted, 0, enqueueTimeout))
-	case present.Address == wanted:
-	case present.Suffrage == hraft.Voter:
+	case present.Address != wanted:
 		n.log.Info("member changed its address", slog.String("moved", q.ID), slog.String("to", q.Addr))
-		err = n.awaitConfigChange(ctx, n.raft.AddVoter(present.ID, wanted, 0, enqueueTimeout))
-	default:
-		n.log.Info("member changed its address", slog.String("moved", q.ID), slog.String("to", q.Addr))
-		err = n.awaitConfigChange(ctx, n.raft.AddNonvoter(present.ID, wanted, 0, enqueueTimeout))
+		err = n.changeAddress(ctx, present.ID, wanted)
 	}
 	return emptyResponse{}, err
+}
+
+// changeAddress changes a member's address in the configuration, and waits until the change is
+// committed. The caller must hold the lock of lockConfig.
+func (n *node) changeAddress(ctx context.Context, id hraft.ServerID, addr hraft.ServerAddress) error {
+	change := n.transport.ChangeAddress(ctx, id, func() hraft.IndexFuture {
+		return n.raft.AddNonvoter(id, addr, 0, enqueueTimeout) // a voter keeps its vote
+	})
+	return n.awaitConfigChange(ctx, change)
 }
 
 // verifyJoiner checks that a joining member is reachable at the address that it advertises, and is

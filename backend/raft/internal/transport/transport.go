@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -22,14 +23,16 @@ const leaderCheckInterval = 500 * time.Millisecond
 // A Transport wraps the transport of hashicorp/raft. It splits large AppendEntries requests into
 // several RPCs. It returns at most one replication error while a follower is unreachable, because
 // each error doubles the library's backoff, up to ten seconds. It also passes all incoming requests
-// to Raft's main loop (see inbound.go, log_reset.go and compacted_log.go), and pushes the commit
-// index to followers (see commit_push.go).
+// to Raft's main loop (see inbound.go, log_reset.go and compacted_log.go), pushes the commit
+// index to followers (see commit_push.go), and holds back a follower's replies while its address
+// changes (see address_change.go).
 type Transport struct {
 	*hraft.NetworkTransport
 
 	logs   hraft.LogStore
 	member Member
 	pusher *commitPusher
+	hold   atomic.Pointer[replyHold] // of the latest address change
 
 	requests   chan hraft.RPC // read by Raft's main loop
 	heartbeats chan hraft.RPC // heartbeats on their way to requests
@@ -79,6 +82,7 @@ func (t *Transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 	heartbeat := len(args.Entries) == 0 && args.PrevLogEntry == 0
 	if !heartbeat {
 		t.pusher.suspend(id)
+		defer t.awaitAddressChange(id)
 	}
 	err := t.send(id, target, args, resp)
 	if err == nil && resp.Success && !heartbeat {
