@@ -163,9 +163,13 @@ func (n *node) handleJoin(ctx context.Context, q joinRequest) (emptyResponse, er
 
 // changeAddress changes a member's address in the configuration, and waits until the change is
 // committed. The caller must hold the lock of lockConfig.
+//
+// Raft accepts no change while an earlier one is uncommitted, and that commit may need a reply that
+// is being held back. The change therefore fails after an election timeout, and the member asks again.
 func (n *node) changeAddress(ctx context.Context, id hraft.ServerID, addr hraft.ServerAddress) error {
-	change := n.transport.ChangeAddress(ctx, id, func() hraft.IndexFuture {
-		return n.raft.AddNonvoter(id, addr, 0, enqueueTimeout) // a voter keeps its vote
+	// The end of ctx does not stop the change, so only a shutdown may release the replies early.
+	change := n.transport.ChangeAddress(n.ctx, id, func() hraft.IndexFuture {
+		return n.raft.AddNonvoter(id, addr, 0, n.settings.Election) // a voter keeps its vote
 	})
 	return n.awaitConfigChange(ctx, change)
 }

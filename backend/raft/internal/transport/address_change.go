@@ -9,12 +9,14 @@ import (
 )
 
 // When a follower's address changes, the main loop of hashicorp/raft overwrites the leader's record
-// of that follower. The goroutine that replicates to the follower reads the record without its lock
-// after a reply, which is a data race (hashicorp/raft issue 681). The transport therefore holds back
-// the follower's replies during the change. Heartbeats take the lock, so they are not held back.
+// of that follower. After a reply, updateLastAppended and handleStaleTerm read the record without
+// its lock, which is a data race (hashicorp/raft issue 681 reports a similar read). The transport
+// therefore holds back the follower's replies during the change. Replies to heartbeats pass, because
+// the heartbeat goroutine reads the record under the lock.
 
-// replyDrain is the time that Raft gets for a reply that the transport returned just before an
-// address change. Raft reads the record as soon as it has the reply, but does not report that it has.
+// replyDrain is how long ChangeAddress lets Raft process a reply that was returned before the hold
+// began, because Raft does not report when it is done. A goroutine that stalls for longer still races,
+// but it reads only the ID, which does not change, or an address for a log message.
 const replyDrain = 10 * time.Millisecond
 
 // A replyHold holds back the replies of one follower until released is closed.
@@ -24,8 +26,9 @@ type replyHold struct {
 }
 
 // ChangeAddress calls submit, which must pass the new address of member id to Raft, and returns its
-// result. Raft receives no reply from that member until the main loop has handled the change, or ctx
-// ends. ChangeAddress does not wait for the commit, which may need such a reply. Calls must not overlap.
+// result. It holds back that member's replies to entries and snapshots until the main loop has
+// handled the change, or ctx ends. It does not wait for the commit, which may need such a reply.
+// Calls must not overlap.
 func (t *Transport) ChangeAddress(ctx context.Context, id hraft.ServerID, submit func() hraft.IndexFuture) hraft.IndexFuture {
 	ctx, release := context.WithCancel(ctx)
 	defer release()

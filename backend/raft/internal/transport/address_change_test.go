@@ -64,7 +64,11 @@ func TestRepliesWaitForAddressChange(t *testing.T) {
 				if tc.canceled {
 					cancel()
 				} else {
-					<-r.leader.Consumer()
+					select {
+					case <-r.leader.Consumer():
+					default:
+						t.Error("the change does not wait for the main loop")
+					}
 				}
 				time.Sleep(time.Second)
 				if !replied.Load() {

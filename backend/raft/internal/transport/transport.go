@@ -32,7 +32,7 @@ type Transport struct {
 	logs   hraft.LogStore
 	member Member
 	pusher *commitPusher
-	hold   atomic.Pointer[replyHold] // of the latest address change
+	hold   atomic.Pointer[replyHold] // the latest hold, which stays here after its release
 
 	requests   chan hraft.RPC // read by Raft's main loop
 	heartbeats chan hraft.RPC // heartbeats on their way to requests
@@ -77,7 +77,7 @@ type sendProgress struct{ term, index uint64 }
 
 // AppendEntries sends entries to a follower. A failed heartbeat returns its error immediately. Any
 // other failed request blocks until the follower is reachable again or this member stops being its
-// leader.
+// leader. Except for a heartbeat, no request returns while the follower's address changes.
 func (t *Transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
 	heartbeat := len(args.Entries) == 0 && args.PrevLogEntry == 0
 	if !heartbeat {
