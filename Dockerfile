@@ -1,7 +1,7 @@
 # The pods, the leader and the analyzer all use this image and differ only in their arguments. The
 # file avoids BuildKit-only syntax, so the classic builder of older Docker Engines can build it.
 
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 
 # These arguments are empty by default, so the go command's defaults apply. Set them if your
 # network uses a different module proxy:

@@ -12,15 +12,15 @@ FUZZTIME ?= 15s
 VERSION ?= # empty: the version comes from the go command and cli/belfry/version.txt
 
 # Tools are installed outside the tree. The directory name has the version, so a new version is rebuilt.
-GOLANGCI_VERSION := v2.15.0
-GOVULNCHECK_VERSION := v1.9.0
+GOLANGCI_VERSION := v2.16.0
+GOVULNCHECK_VERSION := v1.11.0
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/belfry
 GOTESTSUM_VERSION := v1.13.0
 GOLANGCI := $(CACHE)/golangci-lint-$(GOLANGCI_VERSION)/golangci-lint
 GOTESTSUM := $(CACHE)/gotestsum-$(GOTESTSUM_VERSION)/gotestsum
 ACTIONLINT_VERSION := v1.7.12
 ACTIONLINT := $(CACHE)/actionlint-$(ACTIONLINT_VERSION)/actionlint
-NFPM_VERSION := v2.48.0
+NFPM_VERSION := v2.49.1
 NFPM := $(CACHE)/nfpm-$(NFPM_VERSION)/nfpm
 CYCLONEDX_VERSION := v1.10.0
 CYCLONEDX := $(CACHE)/cyclonedx-gomod-$(CYCLONEDX_VERSION)/cyclonedx-gomod
@@ -325,7 +325,7 @@ TASKS_PEERS ?= asynq,river,nats
 TASKS_SIZE ?=
 TASKS_FLAGS ?=
 
-NATS_VERSION := v2.15.3
+NATS_VERSION := v2.15.4
 NATS := $(CACHE)/nats-server-$(NATS_VERSION)/nats-server
 
 # without ITEM,LIST removes ITEM from a comma-separated list, and appends the optional third argument to the other items.

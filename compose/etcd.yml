@@ -42,7 +42,7 @@ x-follower: &follower
 
 services:
   etcd: # store (whole service)
-    image: gcr.io/etcd-development/etcd:v3.7.4
+    image: gcr.io/etcd-development/etcd:v3.7.5
     command:
       - /usr/local/bin/etcd
       - --name=etcd

@@ -20,7 +20,7 @@ services:
     command: redis-server --appendonly yes --maxmemory-policy noeviction --protected-mode no
 
   etcd:
-    image: gcr.io/etcd-development/etcd:v3.7.4
+    image: gcr.io/etcd-development/etcd:v3.7.5
     command:
       - /usr/local/bin/etcd
       - --data-dir=/data/etcd

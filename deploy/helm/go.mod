@@ -1,8 +1,8 @@
 module github.com/belfry-io/belfry/deploy/helm
 
-go 1.26.7
+go 1.27.0
 
-require helm.sh/helm/v4 v4.3.2
+require helm.sh/helm/v4 v4.3.3
 
 require (
 	dario.cat/mergo v1.0.1 // indirect

@@ -31,7 +31,7 @@ var surveyLibraries = []surveyed{
 		}
 		return s.Next, nil
 	}},
-	{"netresearch/go-cron 0.9.1", func(expr string) (func(time.Time) time.Time, error) {
+	{"netresearch/go-cron 0.19.0", func(expr string) (func(time.Time) time.Time, error) {
 		p, err := netresearch.TryNewParser(netresearch.SecondOptional | netresearch.Minute | netresearch.Hour | netresearch.Dom |
 			netresearch.Month | netresearch.Dow | netresearch.Extended | netresearch.DowOrDom)
 		if err != nil {
@@ -43,7 +43,7 @@ var surveyLibraries = []surveyed{
 		}
 		return s.Next, nil
 	}},
-	{"adhocore/gronx 1.20.4", func(expr string) (func(time.Time) time.Time, error) {
+	{"adhocore/gronx 1.20.17", func(expr string) (func(time.Time) time.Time, error) {
 		if !gronx.IsValid(expr) {
 			return nil, fmt.Errorf("%q is not valid", expr)
 		}

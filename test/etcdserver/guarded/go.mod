@@ -1,6 +1,6 @@
 module github.com/belfry-io/belfry/test/etcdserver/guarded
 
-go 1.26.0
+go 1.27.0
 
 require (
 	go.etcd.io/etcd/etcdutl/v3 v3.6.8
