@@ -303,7 +303,7 @@ BENCH_WORKLOADS ?= $(if $(findstring ://,$(BENCH_BACKENDS))$(filter memory,$(BEN
 # only up to a third, so that a slow download cannot take the time that the backends need.
 .PHONY: bench
 bench: COMPARE_FLAGS ?= --daily --arrival boundary --for 3s --jobs 25000 --limits 0s --find-ceiling \
-	--task-workloads "$(BENCH_WORKLOADS)" --task-pods 1 --brief
+	--task-workloads "$(BENCH_WORKLOADS)" --task-pods 1 --task-repeat 3 --brief
 bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a report and a chart to bin/bench; takes 27 minutes
 	@$(MAKE) --no-print-directory bench-tools; \
 	$(if $(findstring river,$(BENCH_PEERS)),./setup.sh --only postgresql;) \

@@ -43,6 +43,7 @@ type Comparison struct {
 
 	CeilingArrivals []Arrival // arrival patterns for the searches; the default is Arrivals
 
+	TaskRepeats int           // repeats of the benchmark that Tasks enables; 0 means Others
 	TaskLoads   []TaskLoad    // named task workloads
 	TaskPods    int           // pods of the TaskLoads that have no number of their own, except "mixed"; 0 means Workload.Pods
 	TaskTimeout time.Duration // see [Workload.TaskTimeout]; required with TaskLoads
@@ -90,6 +91,7 @@ func (c *Comparison) Validate() error {
 	refuse(len(c.Entrants) == 0, "backends", "the list is empty", "specify at least one backend")
 	refuse(c.Repeats < 0 || c.Repeats == 0 && c.Tasks == 0 && len(c.TaskLoads) == 0 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d", maxRepeats))
 	refuse(c.Others < 0 || c.Others > maxRepeats, "sweep-repeat", fmt.Sprintf("%d is out of range", c.Others), fmt.Sprintf("use 1 to %d", maxRepeats))
+	refuse(c.TaskRepeats < 0 || c.TaskRepeats > maxRepeats, "task-repeat", fmt.Sprintf("%d is out of range", c.TaskRepeats), fmt.Sprintf("use 1 to %d", maxRepeats))
 	for _, a := range slices.Concat(c.Arrivals, c.SweepArrivals, c.CeilingArrivals) {
 		refuse(a != Boundary && a != Evenly, "arrival", fmt.Sprintf("%q is not an arrival pattern", a), "use boundary, spread or both")
 	}

@@ -52,7 +52,7 @@ func (c *Comparison) tasks() []task {
 	}
 	all = append(all, c.repeated(figure.Base, c.Repeats, c.arriving(c.Workload, c.arrivals())...)...)
 	if c.Tasks != 0 {
-		all = append(all, c.taskLoadRuns(TaskLoad{Name: mixedLoad, Tasks: c.Tasks}, others)...)
+		all = append(all, c.taskLoadRuns(TaskLoad{Name: mixedLoad, Tasks: c.Tasks}, cmp.Or(c.TaskRepeats, others))...)
 	}
 	for _, load := range c.TaskLoads {
 		all = append(all, c.taskLoadRuns(load, others)...)

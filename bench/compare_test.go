@@ -151,6 +151,24 @@ func TestOrderOfTasks(t *testing.T) {
 	}
 }
 
+// TestTaskRepeats checks that TaskRepeats applies only to the benchmark that Tasks enables.
+func TestTaskRepeats(t *testing.T) {
+	t.Parallel()
+	for _, x := range []struct{ taskRepeats, others, mixed, named int }{{0, 0, 1, 1}, {0, 2, 2, 2}, {3, 0, 3, 1}, {1, 2, 1, 2}} {
+		c := comparisonForTest()
+		c.Entrants = []Entrant{{Name: "redis", Address: "start:redis"}}
+		c.Repeats, c.TaskRepeats, c.Others = 0, x.taskRepeats, x.others
+		c.Tasks, c.TaskLoads = 100, []TaskLoad{{Name: "drain", Tasks: 100}}
+		runs := map[string]int{}
+		for _, run := range c.tasks() {
+			runs[run.workload.TaskLoad]++
+		}
+		if want := map[string]int{"": x.mixed, "drain": x.named}; !maps.Equal(runs, want) {
+			t.Errorf("%+v: got %v, want %v", x, runs, want)
+		}
+	}
+}
+
 func TestComparisonRefuses(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(c *Comparison){
@@ -159,6 +177,7 @@ func TestComparisonRefuses(t *testing.T) {
 		"backends: 2 pods are too few for raft:3":          func(c *Comparison) { c.Entrants[1] = Entrant{Name: "raft:3", Address: "raft:3"} },
 		"repeat: 0 is out of range":                        func(c *Comparison) { c.Repeats = 0 },
 		"sweep-repeat: 101 is out of range":                func(c *Comparison) { c.Others = 101 },
+		"task-repeat: 101 is out of range":                 func(c *Comparison) { c.TaskRepeats = 101 },
 		`arrival: "often" is not an arrival pattern`:       func(c *Comparison) { c.Arrivals = []Arrival{"often"} },
 		"pods: pods: 65 is out of range; use 1 to 64":      func(c *Comparison) { c.Pods = []int{65} },
 		"handler-time: handler-time: 2s is not shorter":    func(c *Comparison) { c.Handlers = []time.Duration{2 * time.Second} },
