@@ -185,7 +185,7 @@ func (r *run) open(ctx context.Context) error {
 	if spec := r.w.taskLoad(); spec.latency != (latency{}) || spec.metered && embedded {
 		t, ok := r.target.(delayTarget)
 		if !ok {
-			return fmt.Errorf(`the %s workload delays the store's replies, so it needs its own server; use "raft:3", or "redis" or "etcd" with "--start"`, r.w.TaskLoad)
+			return fmt.Errorf(`the %s workload puts a proxy in front of the store, so it needs its own server; use "raft:3", or "redis" or "etcd" with "--start"`, r.w.TaskLoad)
 		}
 		if err := t.addLatency(ctx, spec.latency); err != nil {
 			return err

@@ -74,7 +74,7 @@ func number(v float64) string {
 		digits = 1
 	case math.Abs(v) < 0.1:
 		digits = 4
-	case math.Abs(v) < 1:
+	case math.Abs(v) < roundsToOne:
 		digits = 3
 	}
 	return strconv.FormatFloat(v, 'f', digits, 64)

@@ -213,6 +213,8 @@ func TestLine(t *testing.T) {
 		"lateness p99 0 ms, missing 3":     {Part: figure.Base, Measures: figure.Measures{figure.LateP99: 0, figure.Missing: 3, figure.Duplicates: 0}},
 		"take-over 1.23 s, longest gap 20": {Part: figure.TakeOver, Measures: figure.Measures{figure.TakeOverMS: 1234, figure.GapMS: 20, figure.LateP99: 5}},
 		"maximum throughput 5,000/s":       {Part: figure.Ceiling, Measures: figure.Measures{figure.CeilingRate: 5000}},
+		"commit p50 1.00 ms":               {Part: figure.Limit, Measures: figure.Measures{figure.CommitP50: 0.9997}},
+		"commit p50 999 µs":                {Part: figure.Limit, Measures: figure.Measures{figure.CommitP50: 0.9994}},
 		"commit p50 250 µs":                {Part: figure.Limit, Measures: figure.Measures{figure.CommitP50: 0.25}},
 	} {
 		if got := Line(&f); !strings.HasPrefix(got, want) {

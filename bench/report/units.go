@@ -13,7 +13,10 @@ type displayUnit struct {
 	size   float64 // in the measure's own unit
 }
 
-// unitFor returns the largest unit that does not exceed v, which is in the measure's own unit.
+// roundsToOne is the smallest value that is 1 when it is rounded to three significant digits.
+const roundsToOne = 0.9995
+
+// unitFor returns the largest unit that does not exceed v after rounding. v is in the measure's own unit.
 func unitFor(v float64, own string) displayUnit {
 	var scale []displayUnit
 	switch own {
@@ -31,7 +34,7 @@ func unitFor(v float64, own string) displayUnit {
 	}
 	best := scale[0]
 	for _, u := range scale {
-		if u.size <= v {
+		if u.size*roundsToOne <= v {
 			best = u
 		}
 	}
