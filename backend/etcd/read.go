@@ -99,20 +99,20 @@ func (s *Store) keysPerTxn(q *core.GetQuery) int {
 // fetchPart reads records in one transaction. If the server rejects the transaction as too large,
 // fetchPart splits it in half and retries.
 func (s *Store) fetchPart(ctx context.Context, recs []fetched, q core.GetQuery, revision int64) error {
-	ops := make([]*pb.RequestOp, 0, 2*len(q.Keys)) //nolint:mnd // one read for the State and one for the Spec
+	keys := make([][]byte, 0, 2*len(q.Keys)) //nolint:mnd // one read for the State and one for the Spec
 	for _, key := range q.Keys {
-		ops = append(ops, rangeOp(&pb.RangeRequest{Key: []byte(s.keys.record(key)), Revision: revision}))
+		keys = append(keys, []byte(s.keys.record(key)))
 		if q.Spec {
-			ops = append(ops, rangeOp(&pb.RangeRequest{Key: []byte(s.keys.spec(key)), Revision: revision}))
+			keys = append(keys, []byte(s.keys.spec(key)))
 		}
 	}
 	_, made := s.limits.current(&s.settings)
-	made.ops = min(made.ops, len(ops))
-	read := s.readOps
+	made.ops = min(made.ops, len(keys))
+	read := s.readLinearizable
 	if revision != 0 || causalread.Is(ctx) {
 		read = s.readCausal
 	}
-	answers, _, err := read(ctx, ops)
+	answers, err := read(ctx, keys, revision)
 	switch half := len(recs) / 2; { //nolint:mnd // split in half
 	case err == nil:
 	case half > 0 && s.limits.shrink(err, made):
@@ -127,7 +127,7 @@ func (s *Store) fetchPart(ctx context.Context, recs []fetched, q core.GetQuery, 
 		}
 		return err
 	}
-	each, size := len(ops)/len(recs), 0
+	each, size := len(keys)/len(recs), 0
 	for i := range recs {
 		size += recs[i].decode(q.Keys[i], answers[each*i:][:each])
 	}

@@ -9,31 +9,38 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// readCausal is like readOps for range requests that need no later revision than this client has
+// readCausal is like readLinearizable for a caller that needs no later revision than this client has
 // seen. It reads the member's own copy (a serializable read), which saves a round of messages
 // between the members. If the member is behind, it repeats the read as a linearizable one.
-func (s *Store) readCausal(ctx context.Context, ops []*pb.RequestOp) ([]*pb.ResponseOp, *pb.ResponseHeader, error) {
+func (s *Store) readCausal(ctx context.Context, keys [][]byte, revision int64) ([]*pb.ResponseOp, error) {
 	known := s.tracker.snapshot()
-	for _, op := range ops {
-		op.GetRequestRange().Serializable = true
-	}
 	var resp *pb.TxnResponse
 	err := s.read(ctx, func(ctx context.Context, c *clientv3.Client) (err error) {
-		resp, err = sendTxn(ctx, c, &pb.TxnRequest{Success: ops})
+		resp, err = sendTxn(ctx, c, &pb.TxnRequest{Success: keyReads(keys, revision, true)})
 		return err
 	})
 	if err != nil && !errors.Is(err, rpctypes.ErrFutureRev) {
-		return nil, nil, err
+		return nil, err
 	}
 	if h := resp.GetHeader(); err == nil && h.GetClusterId() == known.cluster && h.GetRevision() >= max(known.maxRevision, known.notified) {
 		s.tracker.observe(h, known)
-		return resp.GetResponses(), h, nil
+		return resp.GetResponses(), nil
 	}
+	return s.readLinearizable(ctx, keys, revision)
+}
 
-	for _, op := range ops {
-		op.GetRequestRange().Serializable = false
+// readLinearizable reads keys in one transaction. A revision of 0 means the latest.
+func (s *Store) readLinearizable(ctx context.Context, keys [][]byte, revision int64) ([]*pb.ResponseOp, error) {
+	answers, _, err := s.readOps(ctx, keyReads(keys, revision, false))
+	return answers, err
+}
+
+func keyReads(keys [][]byte, revision int64, serializable bool) []*pb.RequestOp {
+	ops := make([]*pb.RequestOp, len(keys))
+	for i, key := range keys {
+		ops[i] = rangeOp(&pb.RangeRequest{Key: key, Revision: revision, Serializable: serializable})
 	}
-	return s.readOps(ctx, ops)
+	return ops
 }
 
 // recordNotification records that a watch has delivered a change with the given revision.
