@@ -164,8 +164,8 @@ func rules() []rule {
 
 		// Programs.
 		{
-			dir: "cli", own: []string{anything}, external: []string{"github.com/urfave/cli/v2", yaml, "golang.org/x/term", runewidth, otel, otlp, protobuf},
-			tests: []string{"github.com/rogpeppe/go-internal", "google.golang.org/grpc"},
+			dir: "cli", own: []string{anything}, external: []string{"github.com/urfave/cli/v2", yaml, "golang.org/x/term", runewidth, otel},
+			tests: []string{"github.com/rogpeppe/go-internal", "google.golang.org/grpc", otlp, protobuf},
 		},
 		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli", membudget}},
 		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap, "golang.org/x/sys"}},

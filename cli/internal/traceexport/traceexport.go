@@ -71,7 +71,7 @@ func Start(ctx context.Context, env *cmdutil.Env, options *core.Options) (end fu
 		return func() {}
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { log.Warn("tracing: OpenTelemetry reported an error", slog.Any("error", err)) }))
-	exporter, err := otlptrace.New(ctx, validTextClient{traceClient(env, log)})
+	exporter, err := otlptrace.New(ctx, traceClient(env, log))
 	if err != nil {
 		log.Warn("tracing is disabled; check the OTEL_EXPORTER_OTLP variables", slog.Any("error", err))
 		return func() {}

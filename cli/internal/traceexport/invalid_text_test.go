@@ -37,7 +37,8 @@ func TestInvalidTextLosesNoSpan(t *testing.T) {
 	flush()
 	collector.Close()
 
-	for _, want := range []string{"bystander", "resource\uFFFD", "event\uFFFD", "key\uFFFD", "item\uFFFD", "error\uFFFD"} {
+	// The exporter repairs names, and sends an invalid attribute value as bytes.
+	for _, want := range []string{"bystander", "resource\xff", "event\uFFFD", "key\uFFFD", "item\xff", "error\uFFFD"} {
 		if !bytes.Contains(received.Bytes(), []byte(want)) {
 			t.Errorf("the collector did not receive %q", want)
 		}
