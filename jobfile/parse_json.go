@@ -5,9 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"regexp"
 	"strconv"
-	"strings"
 )
 
 // A jsonReader parses JSON into nodes. The YAML parser cannot be used for this, because it does not
@@ -36,8 +35,8 @@ func parseJSON(data []byte) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := r.dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, &lineError{r.lineAt(r.dec.InputOffset()), "unexpected data after the first JSON value; put all jobs into one list"}
+	if rest := bytes.TrimLeft(data[r.dec.InputOffset():], " \t\r\n"); len(rest) > 0 {
+		return nil, &lineError{r.lineAt(int64(len(data) - len(rest))), "unexpected data after the first JSON value; put all jobs into one list"}
 	}
 	return n, nil
 }
@@ -53,35 +52,40 @@ func (r *jsonReader) lineAt(offset int64) int {
 	return r.line
 }
 
+const truncatedJSON = "unexpected end of JSON input"
+
 func (r *jsonReader) token() (json.Token, int, error) {
 	t, err := r.dec.Token()
 	if err == nil {
 		return t, r.lineAt(r.dec.InputOffset()), nil
 	}
-	at := r.dec.InputOffset()
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		at = max(at, syntax.Offset)
+	size := int64(len(r.data))
+	syntax, ok := errors.AsType[*json.SyntaxError](err)
+	if !ok || syntax.Error() == truncatedJSON { // the input is in memory, so the only other error is its end
+		return nil, 0, &lineError{r.lineAt(size), truncatedJSON}
 	}
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, 0, &lineError{r.lineAt(int64(len(r.data))), "unexpected end of JSON input"}
-	}
-	return nil, 0, &lineError{r.lineAt(at), err.Error() + hint(err.Error())}
+	at := min(max(syntax.Offset-1, 0), size) // the offset is after the invalid character
+	return nil, 0, &lineError{r.lineAt(at), err.Error() + hint(r.data[at:])}
 }
 
 // hint returns a remedy for common JSON syntax errors: comments, trailing commas and single quotes.
-// It returns "" for other errors.
-func hint(problem string) string {
-	_, rest, _ := strings.Cut(problem, "invalid character ")
+// rest is the input from the invalid character on. hint returns "" for other errors.
+func hint(rest []byte) string {
 	switch {
-	case strings.HasPrefix(rest, "'/'"), strings.HasPrefix(rest, "'#'"):
+	case jsonComment.Match(rest):
 		return "; JSON does not allow comments, so delete the comment"
-	case strings.HasPrefix(rest, "'}' looking for"), strings.HasPrefix(rest, "']' looking for"):
+	case trailingComma.Match(rest):
 		return "; delete the trailing comma"
-	case strings.HasPrefix(rest, `'\\''`):
+	case bytes.HasPrefix(rest, []byte("'")):
 		return "; use double quotes for strings"
 	}
 	return ""
 }
+
+var (
+	jsonComment   = regexp.MustCompile(`^[/#]`)
+	trailingComma = regexp.MustCompile(`^,\s*[]}]`)
+)
 
 func (r *jsonReader) value(depth int) (*node, error) {
 	t, line, err := r.token()
@@ -136,10 +140,7 @@ func (r *jsonReader) object(n *node, depth int) error {
 		if err != nil {
 			return err
 		}
-		name, ok := t.(string)
-		if !ok {
-			return &lineError{line, "object keys must be strings"}
-		}
+		name, _ := t.(string) // the decoder rejects any other key
 		if first, twice := seen[name]; twice {
 			return &lineError{line, duplicateKey(name, first)}
 		}

@@ -108,5 +108,11 @@ func TestBrokenJSON(t *testing.T) {
 		}
 	}
 	_, err := Decode("f.json", strings.NewReader("{\"id\": \"a\",\n}"))
-	expect(t, err, "f.json:2: invalid character '}' looking for beginning of object key string; delete the trailing comma")
+	expect(t, err, "f.json:1: invalid character ',' looking for beginning of value; delete the trailing comma")
+	_, err = Decode("f.json", strings.NewReader("[\n{\"id\": \"a\"}, ]"))
+	expect(t, err, "f.json:2: invalid character ',' looking for beginning of value; delete the trailing comma")
+	_, err = Decode("f.json", strings.NewReader("{\"id\": \"a\"}\n\nx"))
+	expect(t, err, "f.json:3: unexpected data after the first JSON value")
+	_, err = Decode("f.json", strings.NewReader("{\"id\":\n'a'}"))
+	expect(t, err, `f.json:2: invalid character '\'' looking for beginning of value; use double quotes for strings`)
 }

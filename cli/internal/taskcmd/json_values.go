@@ -69,7 +69,7 @@ func (r *valueReader) next() (value json.RawMessage, line int, err error) {
 	switch err := r.decoder.Decode(&value); {
 	case errors.Is(err, errLongValue):
 		return nil, r.upcomingLine(), errLongValue
-	case errors.Is(err, io.EOF): // after a comma
+	case err != nil && r.array && r.upcomingValue() == "":
 		return nil, r.upcomingLine(), errOpenArray
 	case err != nil:
 		return nil, r.upcomingLine(), fmt.Errorf("invalid JSON: %w; %s", err, objectRemedy)
@@ -103,7 +103,10 @@ func (r *valueReader) upcoming() string {
 	return strings.TrimLeft(string(text), " \t\n")
 }
 
+// upcomingValue is like upcoming, but starts after a comma.
+func (r *valueReader) upcomingValue() string { return strings.TrimLeft(r.upcoming(), ", \t\n") }
+
 // upcomingLine returns the line on which the next value starts.
 func (r *valueReader) upcomingLine() int {
-	return 1 + int(r.lines) - strings.Count(strings.TrimLeft(r.upcoming(), ", \t\n"), "\n")
+	return 1 + int(r.lines) - strings.Count(r.upcomingValue(), "\n")
 }
