@@ -190,7 +190,7 @@ func TestOutageLeavesAGapAndFailsNoRun(t *testing.T) {
 		if job := must(f.s.Job(t.Context(), "print")); job.Counts.Succeeded != 1 {
 			t.Errorf("during the outage: %+v", job.Counts)
 		}
-		lost := core.Outcome{Trigger: core.Trigger{Job: "x"}, Kind: core.Failed, Ended: time.Now(), Error: strings.Repeat("x", outcomeMemory)}
+		lost := core.Outcome{Job: "x", Kind: core.Failed, Ended: time.Now(), Error: strings.Repeat("x", outcomeMemory)}
 		f.w.addOutcome(&lost)
 		f.disk.down.Store(false)
 		time.Sleep(time.Minute)
@@ -211,9 +211,9 @@ func TestOutageLeavesAGapAndFailsNoRun(t *testing.T) {
 func TestUnfinishedLogIsUploadedAndIncomplete(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
-		fmt.Fprint(f.w.openLog(core.Run{Trigger: core.Trigger{Job: "a", Fire: time.Now()}, Attempt: 1}), "one\n"+strings.Repeat("x", 3<<20)+"needle")
+		fmt.Fprint(f.w.openLog(core.Run{Job: "a", Fire: time.Now(), Attempt: 1}), "one\n"+strings.Repeat("x", 3<<20)+"needle")
 		time.Sleep(flushInterval + time.Second)
-		page := must(f.Lines(t.Context(), LinesQuery{LogQuery: LogQuery{Job: "a"}, Search: "needle"}))
+		page := must(f.Lines(t.Context(), LinesQuery{Job: "a", Search: "needle"}))
 		if page.Log.Complete || page.Log.Lines != 2 || !slices.Equal(page.Lines, []Line{{2, strings.Repeat("x", matchLead) + "needle", true}}) {
 			t.Errorf("%+v with %d lines", page.Log, len(page.Lines))
 		}

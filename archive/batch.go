@@ -99,8 +99,10 @@ func decodeRecords(data []byte) ([]record, error) {
 		if len(data) < 9 {
 			return nil, errTruncated
 		}
-		r := record{shard: data[0]}
-		r.Time = time.Unix(0, int64(binary.BigEndian.Uint64(data[1:]))).UTC() //nolint:gosec // see encodeRecords
+		r := record{
+			shard: data[0],
+			Time:  time.Unix(0, int64(binary.BigEndian.Uint64(data[1:]))).UTC(),
+		} //nolint:gosec // see encodeRecords
 		data = data[9:]
 		var fields [2][]byte
 		for i := range fields {

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/belfry-io/belfry/core"
 )
 
 const (
@@ -118,7 +116,7 @@ func (a *Archive) index(ctx context.Context, q LogQuery) (x *index, err error) {
 	if last == nil {
 		return nil, ErrNoLog
 	}
-	x = &index{Log: Log{Trigger: core.Trigger{Job: q.Job, Fire: q.Fire.UTC()}, Attempt: last.attempt, Attempts: attempts}}
+	x = &index{Job: q.Job, Fire: q.Fire.UTC(), Attempt: last.attempt, Attempts: attempts}
 	selected := func(c chunk) bool { return c.attempt == last.attempt && c.token == last.token }
 	for _, c := range all {
 		if selected(c) {

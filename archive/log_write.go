@@ -119,7 +119,7 @@ func (l *logWriter) seal(flags int64) bool {
 		l.w.queue.flushSegments()
 	}
 	l.last = c.size
-	err := l.w.queue.add(&queuedChunk{packedChunk: packedChunk{loadedChunk: loadedChunk{chunk: c, data: data}, run: l.run}}, packed)
+	err := l.w.queue.add(&queuedChunk{chunk: c, data: data, run: l.run}, packed)
 	if err != nil {
 		l.w.health.noteDropped(c.size, err)
 	}

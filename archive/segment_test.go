@@ -19,7 +19,7 @@ import (
 
 // print archives the whole output of an attempt.
 func (f *fixture) print(job string, fire time.Time, attempt int, output string) {
-	w := f.w.openLog(core.Run{Trigger: core.Trigger{Job: job, Fire: fire}, Attempt: attempt, Token: 1 << 63})
+	w := f.w.openLog(core.Run{Job: job, Fire: fire, Attempt: attempt, Token: 1 << 63})
 	fmt.Fprint(w, output)
 	_ = w.Close()
 }
@@ -121,7 +121,7 @@ func TestLogsReadBackDuringCompaction(t *testing.T) {
 		pods := []*fixture{first, first.withPod(t, "q", WriterOptions{})}
 		time.Sleep(time.Second)
 		random := rand.New(rand.NewPCG(1, 2))
-		run := core.Run{Trigger: core.Trigger{Fire: time.Now()}, Attempt: 1}
+		run := core.Run{Fire: time.Now(), Attempt: 1}
 		var logs []*logWriter
 		for i := range 4 {
 			run.Job = fmt.Sprint("slow-", i)
@@ -141,7 +141,7 @@ func TestLogsReadBackDuringCompaction(t *testing.T) {
 			if step%10 != 0 {
 				continue
 			}
-			page, err := first.Bytes(t.Context(), BytesQuery{LogQuery: LogQuery{Job: fmt.Sprint("slow-", i), Fire: run.Fire}})
+			page, err := first.Bytes(t.Context(), BytesQuery{Job: fmt.Sprint("slow-", i), Fire: run.Fire})
 			if !errors.Is(err, ErrNoLog) && (err != nil || !strings.HasPrefix(want[i], string(page.Data))) {
 				t.Fatalf("step %d: %d bytes, %v", step, len(page.Data), err)
 			}
@@ -198,7 +198,7 @@ func TestReadersFindWhatCompactionHasMoved(t *testing.T) {
 			}
 		}
 		compactBeforeGet(segmentsFolder)
-		if page := must(reader.Bytes(t.Context(), BytesQuery{LogQuery: LogQuery{Job: "greet"}})); string(page.Data) != "hello\n" {
+		if page := must(reader.Bytes(t.Context(), BytesQuery{Job: "greet"})); string(page.Data) != "hello\n" {
 			t.Errorf("read %q", page.Data)
 		}
 		compactBeforeGet(outcomesFolder)
@@ -242,7 +242,7 @@ func TestNothingIsPackedBesideAnOlderPod(t *testing.T) {
 
 func FuzzSegment(f *testing.F) {
 	a := must(Open(f.TempDir(), nil))
-	c := packedChunk{loadedChunk: loadedChunk{chunk: chunk{attempt: 1, size: 2, lines: 1}, data: []byte("a\n")}, run: idOfRun("job", time.Unix(5, 0))}
+	c := packedChunk{attempt: 1, size: 2, lines: 1, data: []byte("a\n"), run: idOfRun("job", time.Unix(5, 0))}
 	o := a.encodeSegment([]packedChunk{c}, 7, false)
 	seed, _ := parseSegment(o.key)
 	f.Add(o.key, must(a.decoder().DecodeAll(o.data[:seed.indexSize], nil)))

@@ -29,7 +29,7 @@ func (r *run) measureIdle(ctx context.Context) error {
 	}
 	begin := ceilSecond(r.now().Add(settleIdle(r.w.Idle)))
 	r.Progress("measuring idle load for %v", r.w.Idle)
-	r.idle = &measured{span: span{From: begin, To: begin.Add(r.w.Idle)}}
+	r.idle = &measured{From: begin, To: begin.Add(r.w.Idle)}
 	return r.measure(ctx, r.idle)
 }
 

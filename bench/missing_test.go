@@ -18,7 +18,7 @@ func TestMissingByCause(t *testing.T) {
 			{Trigger: at(5), Kind: core.SkippedMisfire},
 			{Trigger: at(6), Kind: core.Succeeded},
 		},
-		Pending: []core.RunStatus{{Run: core.Run{Trigger: at(8)}}},
+		Pending: []core.RunStatus{{Trigger: at(8)}},
 		Next:    at(9).Fire,
 	}
 	for second, want := range map[int64]MissingByCause{

@@ -15,7 +15,7 @@ func reportForTest() *Report {
 	w := workloadForTest()
 	w.Handler, w.Payload = 5*time.Millisecond, 100
 	r := &run{
-		Config: Config{Address: "redis://u:hunter2@h:1/0"}, w: w, name: "bench-x1", ready: []readyResponse{{GOGC: 400}, {GOGC: 400}},
+		Address: "redis://u:hunter2@h:1/0", w: w, name: "bench-x1", ready: []readyResponse{{GOGC: 400}, {GOGC: 400}},
 		offset: clockOffset{by: time.Second}, problems: []string{"pod-1 stopped with an error"},
 		window: measured{
 			span:  span{From: begin(), To: begin().Add(3 * time.Second)},
@@ -70,7 +70,7 @@ func TestReportText(t *testing.T) {
 // TestUnmeasuredIsNotZero checks that a value that could not be measured is nil rather than zero.
 func TestUnmeasuredIsNotZero(t *testing.T) {
 	t.Parallel()
-	m := measured{span: span{From: begin(), To: begin().Add(time.Second)}, hosts: []usage{{CPU: 1, Known: true}, {Known: false}}}
+	m := measured{From: begin(), To: begin().Add(time.Second), hosts: []usage{{CPU: 1, Known: true}, {Known: false}}}
 	c := m.cost(10)
 	if c.PodsCPUSeconds != nil || c.PodsCPUSecondsPer1000 != nil || c.StoreCPUSeconds != nil || c.Server != nil || c.Conflicts != nil {
 		t.Errorf("%+v", c)

@@ -135,7 +135,7 @@ func TestDoctorWarnsOfTokens(t *testing.T) {
 	}
 	files := map[string]string{}
 	for name, days := range map[string]int{"admin": 0, "soon": 35, "later": 90, "expired": 10, "revoked": 35} {
-		token := core.Token{Name: name, Grant: core.Grant{Role: core.RoleAdmin}}
+		token := core.Token{Name: name, Role: core.RoleAdmin}
 		if days > 0 {
 			token.Role = core.RoleViewer
 			token.Expires = time.Now().AddDate(0, 0, days)

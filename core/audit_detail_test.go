@@ -53,7 +53,7 @@ func TestAuditOfALargeToken(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startTeamFleet(t, nil)
 		ctx := core.WithActor(t.Context(), "ann")
-		token := core.Token{Name: "many", Grant: core.Grant{Role: core.RoleViewer}}
+		token := core.Token{Name: "many", Role: core.RoleViewer}
 		for i := range 50 {
 			token.Users = append(token.Users, fmt.Sprintf("employee-%d@billing.example.com", i))
 		}

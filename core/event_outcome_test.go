@@ -60,7 +60,7 @@ func TestCallsReportEachOutcomeOnce(t *testing.T) {
 		return err
 	}
 	bulk := func(s *core.Scheduler, ctx context.Context, _ string) error {
-		change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Handler: "work"}, DryRun: true}
+		change := core.TaskChange{Action: core.CancelTasks, Handler: "work", DryRun: true}
 		_, dryErr := s.ChangeTasks(ctx, change)
 		change.DryRun = false
 		_, err := s.ChangeTasks(ctx, change)

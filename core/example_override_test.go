@@ -62,7 +62,7 @@ func ExampleScheduler_ChangeTasks() {
 	}
 
 	cancelled := 0
-	change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Group: "acme"}}
+	change := core.TaskChange{Action: core.CancelTasks, Group: "acme"}
 	for more := true; more; more = change.After != "" {
 		result, err := s.ChangeTasks(ctx, change)
 		if err != nil {

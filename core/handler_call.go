@@ -41,7 +41,7 @@ func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params jobdef.Values) Run 
 	spec := claimed.Spec
 	r := claimed.Run
 	return Run{
-		Trigger:     Trigger{Job: spec.ID, Fire: r.Fire.Time()},
+		Job: spec.ID, Fire: r.Fire.Time(),
 		Nominal:     r.Nominal.Time(),
 		Attempt:     r.Attempt,
 		Token:       r.Token,

@@ -80,7 +80,7 @@ func TestTimesBeyondTheLastYearAreRejected(t *testing.T) {
 			time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC),
 			time.Date(9_999, 12, 31, 23, 0, 0, 0, time.FixedZone("", -5*60*60)),
 		} {
-			_, badToken := s.CreateToken(ctx, core.Token{Name: "token", Grant: core.Grant{Role: core.RoleViewer}, Expires: late})
+			_, badToken := s.CreateToken(ctx, core.Token{Name: "token", Role: core.RoleViewer, Expires: late})
 			_, badSkip := s.Skip(ctx, "job", "", late)
 			_, badTask := s.Enqueue(ctx, core.Task{Handler: "work", At: late})
 			for name, err := range map[string]error{

@@ -96,8 +96,9 @@ func backfillsOf(spec *jobdef.Spec, state *step.State) []Fill {
 }
 
 func runStatus(spec *jobdef.Spec, state *step.State, r *step.Run, now clock.Micros) RunStatus {
-	rs := RunStatus{Cancel: r.Cancel, Suspect: r.Suspect(), Attempts: convertAll(step.AttemptsOf(r, step.NoPod), publicAttempt), Run: Run{
-		Trigger: Trigger{Job: spec.ID, Fire: r.Fire.Time()},
+	rs := RunStatus{
+		Cancel: r.Cancel, Suspect: r.Suspect(), Attempts: convertAll(step.AttemptsOf(r, step.NoPod), publicAttempt),
+		Job: spec.ID, Fire: r.Fire.Time(),
 		Nominal: r.Nominal.Time(),
 		Attempt: r.Attempt,
 		Token:   r.Token,
@@ -108,7 +109,7 @@ func runStatus(spec *jobdef.Spec, state *step.State, r *step.Run, now clock.Micr
 		Claimed: r.At.Time(),
 		After:   Trigger(r.Origin.Trigger()),
 		Params:  ParamValues{r.Params},
-	}}
+	}
 	rs.Work = Work(state.WorkOf(spec, r))
 	due := r.DueAt(spec)
 	switch {

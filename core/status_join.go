@@ -39,7 +39,7 @@ func joinStatusOf(spec *jobdef.Spec, join step.Join) *JoinStatus {
 
 func publicUpstreamSuccess(s step.UpstreamSuccess) UpstreamSuccess {
 	return UpstreamSuccess{
-		Trigger:  Trigger{Job: s.Job, Fire: s.Fire.Time()},
+		Job: s.Job, Fire: s.Fire.Time(),
 		Nominal:  s.Nominal.Time(),
 		Received: s.Received.Time(),
 	}

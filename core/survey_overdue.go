@@ -44,7 +44,7 @@ func (v *surveyor) readOverdue(ctx context.Context) (jobs []string, more bool, e
 		}
 		// The task may only wait to be removed, or to be moved to its lane.
 		if state, err := step.DecodeState(e.State); err == nil && !state.Idle() && state.ReadyAt() < v.now-surveyOverdue {
-			tasks = append(tasks, step.LaneEntry{Label: lane.Label{Queue: e.Queue}, Key: e.Key, Ready: state.ReadyAt()})
+			tasks = append(tasks, step.LaneEntry{Queue: e.Queue, Key: e.Key, Ready: state.ReadyAt()})
 		}
 	}
 	v.OverdueTasks, err = v.summarizeTasks(ctx, tasks)

@@ -156,7 +156,7 @@ func (v *surveyor) counting() bool {
 func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 	seesAllJobs := v.access.AllowsAll(RoleViewer)
 	defer func() { v.scheduler.fewJobs.Store(all && seesAllJobs) }()
-	fresh := &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
+	fresh := &census{Pass: tally{Began: v.now}}
 	// A sample is useless if the last scan found few jobs, or if it would count other scopes.
 	needsSample := seesAllJobs && !v.scheduler.fewJobs.Load()
 	sampleWasLarge := false
@@ -185,7 +185,7 @@ func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
 		if sampleWasLarge || fresh.Pass.Jobs+seals > MaxSurvey {
 			v.Jobs = nil
 			if !seesAllJobs { // the counts of one scope cannot start the census of the whole store
-				fresh = &census{censusProgress: censusProgress{Pass: tally{Began: v.now}}}
+				fresh = &census{Pass: tally{Began: v.now}}
 			}
 			return false, v.startCensus(ctx, fresh)
 		}

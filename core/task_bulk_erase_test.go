@@ -108,8 +108,8 @@ func TestEraseReportsTheOlderIncidentsThatItCannotAttribute(t *testing.T) {
 		}
 		c.Enqueue(core.Task{ID: "acme/stored", Group: "acme"})
 		time.Sleep(time.Second)
-		eraseTasks(c, t.Context(), core.TaskChange{TaskFilter: core.TaskFilter{Group: "acme"}}, "1 tasks, 1 errors, 1 unattributed")
-		eraseTasks(c, t.Context(), core.TaskChange{TaskFilter: core.TaskFilter{IDPrefix: "acme/"}}, "0 tasks, 1 errors, 0 unattributed")
+		eraseTasks(c, t.Context(), core.TaskChange{Group: "acme"}, "1 tasks, 1 errors, 1 unattributed")
+		eraseTasks(c, t.Context(), core.TaskChange{IDPrefix: "acme/"}, "0 tasks, 1 errors, 0 unattributed")
 	})
 }
 
@@ -118,7 +118,7 @@ func TestRefusedErasureChangesNothing(t *testing.T) {
 	clustertest.WithPods(t, 1, failWithAddress, func(t *testing.T, c *clustertest.Cluster) {
 		failMails(c, "acme")
 		before := placesOf(c, "acme@")
-		change := core.TaskChange{Action: core.EraseTasks, TaskFilter: core.TaskFilter{Group: "acme"}}
+		change := core.TaskChange{Action: core.EraseTasks, Group: "acme"}
 		expectRefusal := func(ctx context.Context, s *core.Scheduler, want string) {
 			if _, err := s.ChangeTasks(ctx, change); !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("got %v, want %q", err, want)

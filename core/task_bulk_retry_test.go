@@ -156,7 +156,7 @@ func TestBulkRetryKeepsTheOrderOfFailedTasks(t *testing.T) {
 		e.repaired.Store(true)
 
 		client := clientOf(c, backwardStore{c.Store.Connect()})
-		change := core.TaskChange{Action: core.RetryTasks, TaskFilter: core.TaskFilter{Handler: "work"}}
+		change := core.TaskChange{Action: core.RetryTasks, Handler: "work"}
 		for calls := 0; calls == 0 || change.After != ""; calls++ {
 			result, err := client.ChangeTasks(t.Context(), change)
 			c.Must(err)

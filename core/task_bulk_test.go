@@ -74,7 +74,7 @@ func TestChangeTasksLeavesLaterTasksAndTheIncidentsAlone(t *testing.T) {
 		enqueueBatch(c, 1200, same(core.Task{}))
 		time.Sleep(time.Second)
 		ctx := core.WithActor(t.Context(), "ann")
-		change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Queue: "default"}}
+		change := core.TaskChange{Action: core.CancelTasks, Queue: "default"}
 		first, err := c.Client().ChangeTasks(ctx, change)
 		c.Must(err)
 		time.Sleep(time.Second)
@@ -105,7 +105,7 @@ func TestBulkRetryEndsWhileTasksFailAgain(t *testing.T) {
 	t.Parallel()
 	clustertest.WithPods(t, 1, actsAsLabelled, func(t *testing.T, c *clustertest.Cluster) {
 		enqueueBatch(c, 1100, same(core.Task{Labels: map[string]string{"acts": "fails"}, AtMostOnce: true}))
-		change := core.TaskChange{Action: core.RetryTasks, TaskFilter: core.TaskFilter{Handler: "work"}}
+		change := core.TaskChange{Action: core.RetryTasks, Handler: "work"}
 		for calls := 0; calls == 0 || change.After != ""; calls++ {
 			time.Sleep(3 * time.Second)
 			result, err := c.Client().ChangeTasks(t.Context(), change)
@@ -151,7 +151,7 @@ func TestTeamPaysOnlyForItsOwnTasksAndLearnsNoOtherID(t *testing.T) {
 			return core.Task{Queue: "idle", ID: fmt.Sprint([]string{"a/", "billing/", "z/"}[i%3], i)}
 		})
 		team := core.WithAccess(t.Context(), core.Access{{Role: core.RoleOperator, Prefixes: []string{"billing/"}}})
-		got, err := c.Client().ChangeTasks(team, core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Queue: "idle"}})
+		got, err := c.Client().ChangeTasks(team, core.TaskChange{Action: core.CancelTasks, Queue: "idle"})
 		if err != nil || got.Tasks != 100 || got.Scanned != 100 {
 			t.Errorf("got %+v, %v", got, err)
 		}
@@ -192,7 +192,7 @@ func TestHeavy_BulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
 
 				client, err := core.New(delayedStore(c.Store.Connect()), nil)
 				c.Must(err)
-				change := core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Handler: "work"}}
+				change := core.TaskChange{Action: core.CancelTasks, Handler: "work"}
 				for first := true; first || change.After != ""; first = false {
 					result, err := client.ChangeTasks(t.Context(), change)
 					c.Must(err)
@@ -272,7 +272,7 @@ func TestBulkCancelIncludesTasksOfTheSameInstant(t *testing.T) {
 			_, err := client.Enqueue(t.Context(), core.Task{Handler: "work", Group: "acme"})
 			c.Must(err)
 		}
-		result, err := client.ChangeTasks(t.Context(), core.TaskChange{Action: core.CancelTasks, TaskFilter: core.TaskFilter{Group: "acme"}})
+		result, err := client.ChangeTasks(t.Context(), core.TaskChange{Action: core.CancelTasks, Group: "acme"})
 		if err != nil || result.Tasks != 4 {
 			t.Errorf("cancelled %d of 4 tasks: %v", result.Tasks, err)
 		}

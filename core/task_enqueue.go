@@ -77,11 +77,11 @@ func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job, ti
 		if err := s.recheckEncoding(ctx, req); err != nil { // the task's creator may have crashed before its own check
 			return Enqueued{}, req.wrap(err)
 		}
-		return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.spec.OneOff().Time()}, Duplicate: true}, nil
+		return Enqueued{Job: job.ID, Fire: req.spec.OneOff().Time(), Duplicate: true}, nil
 	case err != nil:
 		return Enqueued{}, err
 	}
-	return Enqueued{Trigger: Trigger{Job: job.ID, Fire: req.fire.Time()}, Replaced: req.effects.Replaced}, nil
+	return Enqueued{Job: job.ID, Fire: req.fire.Time(), Replaced: req.effects.Replaced}, nil
 }
 
 // An enqueueClock gives a client's tasks increasing times, which keep them in order in their group

@@ -47,7 +47,7 @@ type FailedTaskQuery struct {
 // FailedTaskPage returns one page of [Scheduler.FailedTasks] and the cursor for the next page. The
 // cursor is empty on the last page. It stays valid when tasks are retried or deleted.
 func (s *Scheduler) FailedTaskPage(ctx context.Context, q FailedTaskQuery) (tasks []JobStatus, next string, err error) {
-	return s.TaskPage(ctx, TaskQuery{TaskFilter: TaskFilter{State: TaskFailed}, After: q.After, Limit: q.Limit, Brief: q.Brief})
+	return s.TaskPage(ctx, TaskQuery{State: TaskFailed, After: q.After, Limit: q.Limit, Brief: q.Brief})
 }
 
 // CountFailedTasks returns the number of tasks that [Scheduler.FailedTasks] lists. It stops

@@ -108,7 +108,7 @@ func TestTicketsOrderRescheduledAndRetriedTasks(t *testing.T) {
 		enqueueSkewed(c, "zyx", orderedTask(""))
 		_, err := c.Client().RetryTask(t.Context(), "work~b")
 		c.Must(err)
-		_, err = c.Client().ChangeTasks(t.Context(), core.TaskChange{Action: core.RetryTasks, TaskFilter: core.TaskFilter{Group: "g"}})
+		_, err = c.Client().ChangeTasks(t.Context(), core.TaskChange{Action: core.RetryTasks, Group: "g"})
 		c.Must(err)
 		_, err = c.Client().RescheduleTask(t.Context(), "work~y", time.Time{})
 		c.Must(err)

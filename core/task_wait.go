@@ -122,7 +122,7 @@ func (w *taskWait) missing(ctx context.Context, rec *Record) (Outcome, error) {
 }
 
 func (w *taskWait) cancelled() Outcome {
-	return Outcome{Trigger: Trigger{Job: w.id}, Kind: Cancelled, Count: 1, Reason: "deleted"}
+	return Outcome{Job: w.id, Kind: Cancelled, Count: 1, Reason: "deleted"}
 }
 
 // outcome returns the i-th recent outcome with its details. A negative i means that the record keeps
@@ -145,5 +145,5 @@ func (w *taskWait) outcome(ctx context.Context, spec *jobdef.Spec, state *step.S
 	case state.Counts.Succeeded == 0:
 		return Outcome{}, fmt.Errorf("outcome %w: the task was imported after it had ended", ErrNotFound)
 	}
-	return Outcome{Trigger: Trigger{Job: w.id, Fire: spec.OneOff().Time()}, Kind: Succeeded, Count: 1}, nil
+	return Outcome{Job: w.id, Fire: spec.OneOff().Time(), Kind: Succeeded, Count: 1}, nil
 }

@@ -43,7 +43,7 @@ func TestLostReplyKeepsTheAuditEntry(t *testing.T) {
 			return err
 		}
 		createToken := func() error {
-			_, err := s.CreateToken(ctx, core.Token{Name: "ci", Grant: core.Grant{Role: core.RoleViewer}})
+			_, err := s.CreateToken(ctx, core.Token{Name: "ci", Role: core.RoleViewer})
 			return err
 		}
 		for i, change := range []struct {
@@ -99,7 +99,7 @@ func TestUnconfirmedCreationIsAudited(t *testing.T) {
 			return err
 		},
 		core.AuditToken: func(ctx context.Context, s *core.Scheduler) error {
-			_, err := s.CreateToken(ctx, core.Token{Name: "ci", Grant: core.Grant{Role: core.RoleViewer}})
+			_, err := s.CreateToken(ctx, core.Token{Name: "ci", Role: core.RoleViewer})
 			return err
 		},
 		core.AuditMaintenance: func(ctx context.Context, s *core.Scheduler) error {

@@ -101,11 +101,11 @@ func TestKnownLayout(t *testing.T) {
 func TestQuantiles(t *testing.T) {
 	var records []Record
 	for i := range 200 {
-		records = append(records, Record{Execution: Execution{Attempt: 1, Fire: base, Start: base.Add(time.Duration(200-i) * time.Millisecond)}})
+		records = append(records, Record{Attempt: 1, Fire: base, Start: base.Add(time.Duration(200-i) * time.Millisecond)})
 	}
 	records = append(records,
-		Record{Execution: Execution{Attempt: 2, Fire: base, Start: base.Add(time.Hour)}},
-		Record{Execution: Execution{Attempt: 1, Fire: base, Start: base.Add(time.Hour), Nominal: base}})
+		Record{Attempt: 2, Fire: base, Start: base.Add(time.Hour)},
+		Record{Attempt: 1, Fire: base, Start: base.Add(time.Hour), Nominal: base})
 	ms := time.Millisecond
 	if got, want := measure(records), (Lateness{200, ms, 100 * ms, 180 * ms, 198 * ms, 200 * ms}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)

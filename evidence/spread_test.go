@@ -32,9 +32,10 @@ func (w workload) log() *Evidence {
 		for fire := job.From; !fire.After(job.To); fire = fire.Add(w.every) {
 			n := len(ev.Executions)
 			pod := fmt.Sprint("p", n%(w.pods-len(ev.Idle)))
-			ev.Executions = append(ev.Executions, Record{File: pod + ".jsonl", Line: n + 1, Execution: Execution{
+			ev.Executions = append(ev.Executions, Record{
+				File: pod + ".jsonl", Line: n + 1,
 				Job: job.Job, Fire: fire, Start: fire, End: fire, Pod: pod, Session: "s-" + pod, Attempt: 1, Token: uint64(n + 1),
-			}})
+			})
 		}
 	}
 	ev.Runs = []Run{run}

@@ -109,7 +109,7 @@ func export(t *testing.T, format Format, n int, calendars []core.Calendar) ([]by
 	var out bytes.Buffer
 	w, file := NewWriter(&out, format), &File{Calendars: calendars, Paused: map[string]core.Paused{}}
 	for i := range n {
-		job := core.JobStatus{Job: core.Job{ID: fmt.Sprint("job/", i), Schedule: core.Every(time.Hour), Payload: core.JSON(strings.Repeat("x", 600))}}
+		job := core.JobStatus{ID: fmt.Sprint("job/", i), Schedule: core.Every(time.Hour), Payload: core.JSON(strings.Repeat("x", 600))}
 		if i%500 == 0 {
 			job.Paused, file.Paused[job.ID] = &core.Paused{Reason: "audit"}, core.Paused{Reason: "audit"}
 		}

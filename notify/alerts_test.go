@@ -27,7 +27,7 @@ type scene struct {
 func newScene(t *testing.T, labels map[string]string) *scene {
 	t.Helper()
 	x := &scene{t: t, now: time.Date(2026, 3, 1, 2, 0, 0, 0, time.UTC)}
-	x.job = core.JobStatus{Job: core.Job{ID: "backup", Handler: "exec", Schedule: core.Every(time.Hour), Labels: labels}}
+	x.job = core.JobStatus{ID: "backup", Handler: "exec", Schedule: core.Every(time.Hour), Labels: labels}
 	x.pods = []core.Pod{{Name: "a", Session: "s", Queues: []string{core.DefaultQueue}, Handlers: []string{"exec"}}}
 	x.check()
 	return x
@@ -60,7 +60,7 @@ func (x *scene) wait(d time.Duration) {
 }
 
 func (x *scene) ran(kind core.OutcomeKind) {
-	o := core.Outcome{Trigger: core.Trigger{Job: "backup", Fire: x.now}, Kind: kind, Count: 1, Ended: x.now.Add(time.Second)}
+	o := core.Outcome{Job: "backup", Fire: x.now, Kind: kind, Count: 1, Ended: x.now.Add(time.Second)}
 	x.job.Recent = append([]core.Outcome{o}, x.job.Recent...)
 	if kind == core.Succeeded && x.job.PodFailure == nil {
 		x.job.SuccessTimer = o.Ended
@@ -128,7 +128,7 @@ func TestFailureBetweenChecksIsReported(t *testing.T) {
 	t.Parallel()
 	x := newScene(t, nil)
 	for _, kind := range []core.OutcomeKind{core.Failed, core.Succeeded} {
-		x.job.Recent = append([]core.Outcome{{Trigger: core.Trigger{Job: "backup", Fire: x.now}, Kind: kind, Count: 1, Ended: x.now.Add(time.Second)}}, x.job.Recent...)
+		x.job.Recent = append([]core.Outcome{{Job: "backup", Fire: x.now, Kind: kind, Count: 1, Ended: x.now.Add(time.Second)}}, x.job.Recent...)
 	}
 	x.wait(time.Hour)
 	x.want(Failing, Recovered)
@@ -171,8 +171,8 @@ func TestEveryFailingJobIsTracked(t *testing.T) {
 	x := snapshotOf(&core.Survey{Now: time.Now()})
 	for i := range 12_000 {
 		id := strconv.Itoa(i)
-		o := core.Outcome{Trigger: core.Trigger{Job: id, Fire: x.Now}, Kind: core.Failed, Ended: x.Now}
-		x.Jobs = append(x.Jobs, core.JobStatus{Job: core.Job{ID: id, Schedule: core.Every(time.Hour)}, Recent: []core.Outcome{o}})
+		o := core.Outcome{Job: id, Fire: x.Now, Kind: core.Failed, Ended: x.Now}
+		x.Jobs = append(x.Jobs, core.JobStatus{ID: id, Schedule: core.Every(time.Hour), Recent: []core.Outcome{o}})
 	}
 	var m state
 	for _, want := range []int{len(x.Jobs), 0} {

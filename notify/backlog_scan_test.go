@@ -202,7 +202,7 @@ func TestNewNoticeRestartsTheScan(t *testing.T) {
 		Cursors: map[core.TaskState]string{core.TaskReady: "cursor"},
 		Ended:   map[core.TaskState]time.Time{core.TaskWaiting: now},
 	}}
-	unserved := &summary{Notice: Notice{Kind: Unserved}, backlog: &health.Problem{Kind: health.TasksUnserved}}
+	unserved := &summary{Kind: Unserved, backlog: &health.Problem{Kind: health.TasksUnserved}}
 	alert.update(unserved, now)
 	if got := alert.Scan.dueStates(unserved, now); len(got) != 2 || len(alert.Scan.Cursors) > 0 {
 		t.Errorf("the scan reads the states %v from %q, want both from the start", got, alert.Scan.Cursors)

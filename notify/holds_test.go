@@ -166,7 +166,7 @@ func TestHoldPeriodsAreBounded(t *testing.T) {
 		m.trackHolds(x)
 		for late, problems := range map[time.Duration]int{0: 0, time.Second: 1} {
 			labels := map[string]string{LabelWithin: (now.Sub(begin) - want - late).String()}
-			if got := x.conditionsOf(&core.JobStatus{Job: core.Job{ID: id, Labels: labels}, SuccessTimer: begin}); len(got) != problems {
+			if got := x.conditionsOf(&core.JobStatus{ID: id, Labels: labels, SuccessTimer: begin}); len(got) != problems {
 				t.Errorf("%s is %v late after %v on hold, and has the problems %+v", id, late, want, got)
 			}
 		}

@@ -56,7 +56,7 @@ func TestHeavy_RepeatedlyMissedWindowDoesNotFlap(t *testing.T) {
 func TestBlockedJoinDuringMaintenance(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	jobs := []core.JobStatus{{Job: core.Job{ID: "report"}, Join: &core.JoinStatus{Missing: []string{"gone"}}}}
+	jobs := []core.JobStatus{{ID: "report", Join: &core.JoinStatus{Missing: []string{"gone"}}}}
 	for name, c := range map[string]struct {
 		core.Survey
 

@@ -128,8 +128,8 @@ func TestFullStateIsReported(t *testing.T) {
 	for i := range maxTracked + 1 {
 		id := userID(i)
 		x.Jobs = append(x.Jobs, core.JobStatus{
-			Job:    core.Job{ID: id, Labels: map[string]string{LabelWithin: "1h"}},
-			Recent: []core.Outcome{{Trigger: core.Trigger{Job: id}, Kind: core.Failed, Ended: now}},
+			ID: id, Labels: map[string]string{LabelWithin: "1h"},
+			Recent: []core.Outcome{{Job: id, Kind: core.Failed, Ended: now}},
 		})
 	}
 	m := &state{}
@@ -139,7 +139,7 @@ func TestFullStateIsReported(t *testing.T) {
 	}
 
 	// A job whose record shows its last success needs no timer.
-	x.Jobs = []core.JobStatus{{Job: core.Job{ID: "late", Labels: map[string]string{LabelWithin: "1h"}}, SuccessTimer: now.Add(-2 * time.Hour)}}
+	x.Jobs = []core.JobStatus{{ID: "late", Labels: map[string]string{LabelWithin: "1h"}, SuccessTimer: now.Add(-2 * time.Hour)}}
 	delete(m.Alerts, userID(0))
 	if got := m.evaluate(x); len(got) != 1 || got[0].Kind != Silent || len(m.Successes) != maxTracked {
 		t.Errorf("got %+v and %d timers", got, len(m.Successes))

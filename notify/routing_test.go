@@ -121,8 +121,8 @@ func TestRecoveryGoesOnlyToTheReceiversOfTheFailure(t *testing.T) {
 	now := time.Now()
 	check := func(team string, kind core.OutcomeKind) {
 		job := core.JobStatus{
-			Job:    core.Job{ID: "j", Labels: map[string]string{"team": team}},
-			Recent: []core.Outcome{{Trigger: core.Trigger{Job: "j"}, Kind: kind, Ended: now}},
+			ID: "j", Labels: map[string]string{"team": team},
+			Recent: []core.Outcome{{Job: "j", Kind: kind, Ended: now}},
 		}
 		n.enqueue(&m, m.evaluate(snapshotOf(&core.Survey{Now: now, Jobs: []core.JobStatus{job}})))
 	}
@@ -202,7 +202,7 @@ func TestBacklogOfANewKindIsScannedAgain(t *testing.T) {
 	n := &Notifier{config: Config{Receivers: []Receiver{{Name: "oldest"}, {Name: "later"}}}}
 	alert := &summaryAlert{Kinds: []string{Overdue}, Receivers: []string{"oldest", "later"}}
 	m := &state{Summaries: map[string]*summaryAlert{"mail~*": alert}}
-	s := &summary{Notice: Notice{Job: "mail~*", Kind: Unserved}}
+	s := &summary{Job: "mail~*", Kind: Unserved}
 	alert.update(s, time.Now())
 	m.subscribe("oldest", &s.Notice)
 	if got := n.uninformed(alert); len(got) != 1 || got[0].Name != "later" {

@@ -10,9 +10,9 @@ import (
 
 func TestAlertShowsDescriptionAndRunbook(t *testing.T) {
 	t.Parallel()
-	job := &core.JobStatus{Job: core.Job{
+	job := &core.JobStatus{
 		ID: "backup", Description: "Copies the\ndatabase <!channel> " + strings.Repeat("x", 1000), Runbook: "https://wiki.example.com/a_b/@here",
-	}}
+	}
 	alert := noticeOf(job, &condition{kind: Failing}, time.Now())
 	for _, kind := range []string{"slack", "discord"} {
 		text := (&Receiver{Type: kind}).message([]Notice{alert}, 0).Text

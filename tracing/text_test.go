@@ -23,8 +23,10 @@ func TestEveryTextOfASpanIsExportable(t *testing.T) {
 		provider := trace.NewTracerProvider(trace.WithSpanProcessor(spans))
 		failure := errors.New(text)
 		handler := tracing.Middleware(provider)(func(context.Context, core.Run) error { return failure })
-		run := core.Run{Handler: text, Queue: text, Pod: text}
-		run.Job = core.TaskID(text, text)
+		run := core.Run{
+			Handler: text, Queue: text, Pod: text,
+			Job: core.TaskID(text, text),
+		}
 		if err := handler(t.Context(), run); !errors.Is(err, failure) {
 			t.Errorf("the middleware returned %v", err)
 		}

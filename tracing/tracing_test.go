@@ -41,7 +41,7 @@ func TestOutcomes(t *testing.T) {
 					t.Errorf("%s: panic %v", want, p)
 				}
 			}()
-			_ = handler(ctx, core.Run{Trigger: core.Trigger{Job: "a:run:1"}, Labels: map[string]string{core.LabelRunOf: "a"}})
+			_ = handler(ctx, core.Run{Job: "a:run:1", Labels: map[string]string{core.LabelRunOf: "a"}})
 		}()
 		cancel(nil)
 		ended := spans.Ended()
@@ -71,7 +71,7 @@ func TestSnoozedTask(t *testing.T) {
 	t.Parallel()
 	spans := tracetest.NewSpanRecorder()
 	handler := tracing.Middleware(trace.NewTracerProvider(trace.WithSpanProcessor(spans)))(func(context.Context, core.Run) error { return core.Snooze(0) })
-	if err := handler(t.Context(), core.Run{Trigger: core.Trigger{Job: "mail~7"}, Handler: "mail"}); !errors.Is(err, core.ErrSnoozed) {
+	if err := handler(t.Context(), core.Run{Job: "mail~7", Handler: "mail"}); !errors.Is(err, core.ErrSnoozed) {
 		t.Errorf("the handler returned %v", err)
 	}
 	if got := spans.Ended(); len(got) != 1 || got[0].Name() != "mail" || got[0].Status().Code == codes.Error {

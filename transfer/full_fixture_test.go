@@ -89,7 +89,7 @@ func (f *fullTarget) addSharedRecords() {
 	_, err := f.old.PutCalendar(ctx, core.Calendar{Name: "holidays"})
 	must(t, err)
 	for name, s := range map[string]*site{"old": f.old, "new": f.new} {
-		_, err = s.CreateToken(ctx, core.Token{Name: name, Grant: core.Grant{Role: core.RoleEditor}})
+		_, err = s.CreateToken(ctx, core.Token{Name: name, Role: core.RoleEditor})
 		must(t, err)
 		must(t, s.Hold(ctx, core.Hold{Queue: name, Reason: name}))
 	}

@@ -250,7 +250,7 @@ func createOverrides(origin *site) func(*site) bool {
 }
 
 func createToken(origin *site) func(*site) bool {
-	secret, err := origin.CreateToken(origin.t.Context(), core.Token{Name: "deploy", Grant: core.Grant{Role: core.RoleAdmin}})
+	secret, err := origin.CreateToken(origin.t.Context(), core.Token{Name: "deploy", Role: core.RoleAdmin})
 	must(origin.t, err)
 	return func(s *site) bool {
 		_, err := s.Authenticate(s.t.Context(), secret)

@@ -48,7 +48,7 @@ func TestMergeBringsBackOnlyJobs(t *testing.T) {
 func TestMergeDoesNotRenewARevokedToken(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), newSite(t, core.Options{})
-		secret, err := s.CreateToken(ctx, core.Token{Name: "leaked", Grant: core.Grant{Role: core.RoleAdmin}})
+		secret, err := s.CreateToken(ctx, core.Token{Name: "leaked", Role: core.RoleAdmin})
 		must(t, err)
 		file := s.backup()
 		must(t, errors.Join(s.RevokeToken(ctx, "leaked"), s.migrateTo(newSite(t, core.Options{}))))

@@ -33,7 +33,7 @@ func (s *site) storeNotifier(state string) {
 
 func (s *site) createToken(name string) string {
 	s.t.Helper()
-	secret, err := s.CreateToken(s.t.Context(), core.Token{Name: name, Grant: core.Grant{Role: core.RoleAdmin}})
+	secret, err := s.CreateToken(s.t.Context(), core.Token{Name: name, Role: core.RoleAdmin})
 	must(s.t, err)
 	return secret
 }

@@ -19,9 +19,9 @@ func TestTransferCarriesTokensAuditAndMaintenance(t *testing.T) {
 				<-time.After(time.Second)
 				must(t, a.Put(ctx, job("tick", core.Every(time.Second), ""), job("gone", core.Manual(), "x")))
 				must(t, a.Delete(ctx, "gone"))
-				valid, err := a.CreateToken(ctx, core.Token{Name: "valid", Grant: core.Grant{Role: core.RoleViewer}})
+				valid, err := a.CreateToken(ctx, core.Token{Name: "valid", Role: core.RoleViewer})
 				must(t, err)
-				revoked, err := a.CreateToken(ctx, core.Token{Name: "revoked", Grant: core.Grant{Role: core.RoleAdmin}})
+				revoked, err := a.CreateToken(ctx, core.Token{Name: "revoked", Role: core.RoleAdmin})
 				must(t, err)
 				must(t, a.RevokeToken(ctx, "revoked"))
 				if how == "migrate" {

@@ -13,7 +13,7 @@ func TestRestoreNamesTheTokensThatItRevives(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), newSite(t, core.Options{})
 		for _, name := range []string{"early", "late"} {
-			_, err := s.CreateToken(ctx, core.Token{Name: name, Grant: core.Grant{Role: core.RoleAdmin}})
+			_, err := s.CreateToken(ctx, core.Token{Name: name, Role: core.RoleAdmin})
 			must(t, err)
 		}
 		must(t, s.RevokeToken(ctx, "early"))

@@ -365,8 +365,8 @@ func TestProxyIdentity(t *testing.T) {
 		b := newFixture(t, Options{Identity: func(r *http.Request) (string, []string) { return r.Header.Get("U"), strings.Fields(r.Header.Get("G")) }})
 		b.put(hourly("a/job", "work"), hourly("b/job", "work"))
 		for _, token := range []core.Token{
-			{Name: "team-a", Groups: []string{"a"}, Grant: core.Grant{Role: core.RoleOperator, Prefixes: []string{"a/"}}},
-			{Name: "auditor", Users: []string{"ann"}, Grant: core.Grant{Role: core.RoleViewer}, Expires: time.Now().Add(time.Minute)},
+			{Name: "team-a", Groups: []string{"a"}, Role: core.RoleOperator, Prefixes: []string{"a/"}},
+			{Name: "auditor", Users: []string{"ann"}, Role: core.RoleViewer, Expires: time.Now().Add(time.Minute)},
 		} {
 			if secret, err := b.s.CreateToken(t.Context(), token); secret != "" || err != nil {
 				t.Fatal(secret, err)

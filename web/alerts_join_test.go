@@ -11,7 +11,7 @@ import (
 func TestBlockedJoinsHaveSeparateAlerts(t *testing.T) {
 	t.Parallel()
 	join := func(id, missing string, succeeded ...core.UpstreamSuccess) core.JobStatus {
-		return core.JobStatus{Job: core.Job{ID: id}, Join: &core.JoinStatus{Missing: []string{missing}, Succeeded: succeeded}}
+		return core.JobStatus{ID: id, Join: &core.JoinStatus{Missing: []string{missing}, Succeeded: succeeded}}
 	}
 	x := health.NewCluster(&core.Survey{Jobs: []core.JobStatus{join("r1", "e1"), join("r2", "e2", core.UpstreamSuccess{}), join("r3", "unknown")}})
 	x.Required = health.KnownJobs{"e1": nil, "e2": nil}

@@ -26,7 +26,7 @@ func TestPodAlertsAreGrouped(t *testing.T) {
 	if list[1].Title != "Pod busy is full" || list[1].Detail != "all 4 workers are busy." {
 		t.Errorf("of one: %+v", list[1])
 	}
-	x.Jobs = []core.JobStatus{{Job: core.Job{ID: "a"}, Pending: []core.RunStatus{{Run: core.Run{Session: "3"}}}}}
+	x.Jobs = []core.JobStatus{{ID: "a", Pending: []core.RunStatus{{Session: "3"}}}}
 	if n := alertsOf(x.ClusterProblems())[0]; n.Severity != health.Severe || n.Count != 1 || !strings.Contains(n.Detail, "stuck") {
 		t.Errorf("with a run: %+v", n)
 	}

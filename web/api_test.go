@@ -315,7 +315,7 @@ func TestFilter(t *testing.T) {
 // TestUnreadableJob checks that a job that this pod cannot read is listed with the reason.
 func TestUnreadableJob(t *testing.T) {
 	t.Parallel()
-	j := core.JobStatus{Job: core.Job{ID: "a", Schedule: core.Cron("0 9 * * *", "Mars/Base")}, Problem: "no such zone"}
+	j := core.JobStatus{ID: "a", Schedule: core.Cron("0 9 * * *", "Mars/Base"), Problem: "no such zone"}
 	x := newSnapshot(&core.Survey{Now: time.Now(), Jobs: []core.JobStatus{j}}, time.Now())
 	x.problems = x.Problems()
 	x.health = []health.Health{x.Health(&j)}

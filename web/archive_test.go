@@ -77,7 +77,7 @@ func (partlyBroken) Missing(context.Context, archive.OutcomeQuery) ([]string, er
 func (partlyBroken) Outcomes(_ context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error] {
 	return func(yield func(core.Outcome, error) bool) {
 		now := time.Now()
-		if yield(core.Outcome{Trigger: core.Trigger{Job: q.Job, Fire: now}, Kind: core.Succeeded, Started: now, Ended: now}, nil) {
+		if yield(core.Outcome{Job: q.Job, Fire: now, Kind: core.Succeeded, Started: now, Ended: now}, nil) {
 			yield(core.Outcome{}, archive.ErrIncomplete)
 		}
 	}

@@ -79,8 +79,8 @@ func TestVerifiedTokenReadsMetricsWhileTheStoreIsDown(t *testing.T) {
 				b := newOutageFixture(t, fault, Options{RequireToken: true},
 					core.Token{Name: "used"}, core.Token{Name: "unused"}, core.Token{Name: "revoked-here"}, core.Token{Name: "revoked-elsewhere"},
 					core.Token{Name: "expiring", Expires: time.Now().Add(time.Minute)},
-					core.Token{Name: "team", Grant: core.Grant{Queues: []string{"mail"}}},
-					core.Token{Name: "no-queue", Grant: core.Grant{Prefixes: []string{"mail/"}}})
+					core.Token{Name: "team", Queues: []string{"mail"}},
+					core.Token{Name: "no-queue", Prefixes: []string{"mail/"}})
 				b.secrets["guessed"] = core.TokenPrefix + "used_guess"
 				b.wantStatus(http.StatusOK, "/api/v1/me", "used", "revoked-here", "revoked-elsewhere", "expiring", "team", "no-queue")
 				if err := b.other.RevokeToken(t.Context(), "revoked-elsewhere"); err != nil {

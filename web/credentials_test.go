@@ -17,7 +17,7 @@ func TestTokenErrorsDiffer(t *testing.T) {
 		b := newFixture(t, Options{RequireToken: true})
 		secrets := map[string]string{}
 		for _, name := range []string{"expired", "revoked"} {
-			token := core.Token{Name: name, Grant: core.Grant{Role: core.RoleViewer}, Expires: time.Now().Add(time.Minute)}
+			token := core.Token{Name: name, Role: core.RoleViewer, Expires: time.Now().Add(time.Minute)}
 			secret, err := b.s.CreateToken(t.Context(), token)
 			if err != nil {
 				t.Fatal(err)

@@ -55,7 +55,7 @@ func slowingRuns(n int) []core.Outcome {
 	for i := n; i > 0; i-- {
 		ended := start.Add(time.Duration(i) * time.Minute)
 		started := ended.Add(-time.Duration(i) * time.Second)
-		all = append(all, core.Outcome{Trigger: core.Trigger{Job: "a", Fire: started}, Kind: core.Succeeded, Started: started, Ended: ended})
+		all = append(all, core.Outcome{Job: "a", Fire: started, Kind: core.Succeeded, Started: started, Ended: ended})
 	}
 	return all
 }

@@ -51,7 +51,7 @@ func TestMeNamesTheClient(t *testing.T) {
 		check(`"ci" cookie operator 1`, tokens, signIn(tokens, strings.TrimPrefix(named[1], "Bearer "))...)
 
 		proxied := newFixture(t, Options{Identity: func(*http.Request) (string, []string) { return "bob", nil }})
-		_, err := proxied.s.CreateToken(t.Context(), core.Token{Name: "team", Grant: core.Grant{Role: core.RoleEditor}, Users: []string{"bob"}})
+		_, err := proxied.s.CreateToken(t.Context(), core.Token{Name: "team", Role: core.RoleEditor, Users: []string{"bob"}})
 		if err != nil {
 			t.Fatal(err)
 		}

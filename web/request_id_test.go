@@ -68,7 +68,7 @@ func (archiveOf) Missing(context.Context, archive.OutcomeQuery) ([]string, error
 func (a archiveOf) Outcomes(_ context.Context, q archive.OutcomeQuery) iter.Seq2[core.Outcome, error] {
 	return func(yield func(core.Outcome, error) bool) {
 		if a.jobs[q.Job] {
-			yield(core.Outcome{Trigger: core.Trigger{Job: q.Job}, Kind: core.Succeeded}, nil)
+			yield(core.Outcome{Job: q.Job, Kind: core.Succeeded}, nil)
 		}
 	}
 }

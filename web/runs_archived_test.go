@@ -66,7 +66,7 @@ func TestRunIsExplainedFromTheArchive(t *testing.T) {
 		}
 		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Archive: archive.NewFinder(store, nil)})}
 		b.put(hourly("team/recreated", "work"))
-		secret, err := s.CreateToken(t.Context(), core.Token{Name: "team", Grant: core.Grant{Role: core.RoleViewer, Prefixes: []string{"team/"}}})
+		secret, err := s.CreateToken(t.Context(), core.Token{Name: "team", Role: core.RoleViewer, Prefixes: []string{"team/"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -93,7 +93,7 @@ func TestTaskSearchSkipsABacklog(t *testing.T) {
 func TestRelease_TaskSearchIsBounded(t *testing.T) {
 	t.Parallel()
 	s, store := backlog(t, 11*maxScanned)
-	finished := core.TaskQuery{TaskFilter: core.TaskFilter{State: core.TaskFinished}}
+	finished := core.TaskQuery{State: core.TaskFinished}
 	store.records.Store(0)
 	if _, next, err := s.TaskPage(t.Context(), finished); err != nil || next == "" || store.records.Load() > maxScanned+core.MaxBatch {
 		t.Errorf("%d records, cursor %q, error %v", store.records.Load(), next, err)

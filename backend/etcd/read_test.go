@@ -12,7 +12,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
@@ -208,7 +207,7 @@ func TestTrimByMany(t *testing.T) {
 	for i := range op.History {
 		op.History[i].Incident = true
 	}
-	b := &batch{Batch: remote.Batch{Ops: []core.Op{op}, Applied: core.Applied{Results: make([]core.Result, 1)}}}
+	b := &batch{Ops: []core.Op{op}, Applied: core.Applied{Results: make([]core.Result, 1)}}
 	looks := 0
 	for range 200 {
 		if s := newStore(Settings{}); s.trimState.due(b, &part{positions: []int{0}}) {

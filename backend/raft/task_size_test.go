@@ -23,7 +23,7 @@ func TestDeletingSmallTasksFreesSpace(t *testing.T) {
 		if !errors.Is(err, core.ErrFull) {
 			t.Fatal(err)
 		}
-		change := core.TaskChange{Action: core.DeleteTasks, TaskFilter: core.TaskFilter{Handler: "mail"}}
+		change := core.TaskChange{Action: core.DeleteTasks, Handler: "mail"}
 		for more := true; more; more = change.After != "" {
 			result, err := s.ChangeTasks(t.Context(), change)
 			if err != nil {

@@ -161,6 +161,6 @@ func (n *node) handOver(ctx context.Context, target membership.Peer) error {
 // sendTimeoutNow makes a voter start an election immediately. The other voters take part even if
 // they have a leader.
 func (n *node) sendTimeoutNow(id, addr string) error {
-	req := hraft.TimeoutNowRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax, ID: []byte(n.id()), Addr: []byte(n.raftAddr())}}
+	req := hraft.TimeoutNowRequest{ProtocolVersion: hraft.ProtocolVersionMax, ID: []byte(n.id()), Addr: []byte(n.raftAddr())}
 	return n.transport.TimeoutNow(hraft.ServerID(id), membership.JoinAddr(id, addr), &req, &hraft.TimeoutNowResponse{}) //nolint:wrapcheck // the callers add the context
 }

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 // aRun returns a run with the given JSON payload, as a pod would pass it to a handler.
 func aRun(payload string) core.Run {
 	return core.Run{
-		Trigger: core.Trigger{Job: "backup", Fire: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)},
+		Job: "backup", Fire: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC),
 		Attempt: 2, Token: 7, Pod: "pod-a", Session: "s1", Payload: core.Bytes([]byte(payload)),
 	}
 }

@@ -58,7 +58,7 @@ func TestSendInvoice(t *testing.T) {
 		w.WriteHeader(status)
 	}))
 	defer billing.Close()
-	r := core.Run{Trigger: core.Trigger{Job: "invoice-acme", Fire: time.Unix(0, 0)}}
+	r := core.Run{Job: "invoice-acme", Fire: time.Unix(0, 0)}
 	args := InvoiceArgs{Customer: "acme", Endpoint: billing.URL}
 	if err := sendInvoice(t.Context(), r, args); err != nil || key != "invoice-acme@1970-01-01T00:00:00Z" {
 		t.Errorf("got %v, key %q", err, key)

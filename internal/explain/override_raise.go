@@ -140,7 +140,7 @@ func (v *oldValue) fill(limit int, rate core.Rate) {
 // that the due index can search by group.
 func readGroupMembers(ctx context.Context, s LimitReader, group string) (members []oldValue, _ error) {
 	for _, state := range []core.TaskState{core.TaskWaiting, core.TaskRunning, core.TaskRetrying, core.TaskScheduled} {
-		tasks, _, err := s.TaskPage(ctx, core.TaskQuery{TaskFilter: core.TaskFilter{Group: group, State: state}, Brief: true})
+		tasks, _, err := s.TaskPage(ctx, core.TaskQuery{Group: group, State: state, Brief: true})
 		if err != nil {
 			return members, err
 		}

@@ -48,7 +48,7 @@ func TestUnionHasNoLateOneOff(t *testing.T) {
 func TestUndoneSkipAfterCompletion(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	poll := core.JobStatus{Job: core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}}
+	poll := core.JobStatus{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}
 	skip := core.Skip{From: now.Add(-time.Hour), Through: now.Add(time.Hour)}
 	if first, last := RestoredFireTimes(&poll, skip, now); !first.Equal(now) || !last.Equal(skip.Through) {
 		t.Errorf("during a run: restored %v to %v", first, last)

@@ -88,7 +88,7 @@ func (c *Cluster) addCountedBacklogs(byName map[string]Backlog, q *core.QueueSta
 	}
 
 	for _, u := range unservedIn(q) {
-		placeholder := &core.JobStatus{Job: core.Job{Queue: q.Name, Handler: u.Handler}} // the tasks may be deep in the lanes of groups
+		placeholder := &core.JobStatus{Queue: q.Name, Handler: u.Handler} // the tasks may be deep in the lanes of groups
 		name := TasksName(placeholder)
 		example := cmp.Or(byName[name].Oldest, placeholder)
 		if u.Feature == "" || UnservedJob(c.Pods, &example.Job, c.Now).Exists() {

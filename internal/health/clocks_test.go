@@ -82,9 +82,9 @@ func TestBackendClockAhead(t *testing.T) {
 	}{
 		{"in time", core.JobStatus{Job: hourly, Next: hourly.Schedule.For("a").Next(now)}, false},
 		{"an hour ahead", core.JobStatus{Job: hourly, Next: hourly.Schedule.For("a").Next(now.Add(time.Hour))}, true},
-		{"claimed early", core.JobStatus{Job: core.Job{ID: "a", Schedule: core.Every(time.Second)}, Next: now.Add(5 * time.Second)}, false},
+		{"claimed early", core.JobStatus{ID: "a", Schedule: core.Every(time.Second), Next: now.Add(5 * time.Second)}, false},
 		{"not before", core.JobStatus{Job: later, Next: later.Schedule.For("a").Next(later.NotBefore.Add(-time.Microsecond))}, false},
-		{"skipped on request", core.JobStatus{Job: core.Job{ID: "a", Schedule: hourly.Schedule}, Next: now.Add(5 * time.Hour), Recent: []core.Outcome{{Kind: core.SkippedMisfire, Ended: now}}}, false},
+		{"skipped on request", core.JobStatus{ID: "a", Schedule: hourly.Schedule, Next: now.Add(5 * time.Hour), Recent: []core.Outcome{{Kind: core.SkippedMisfire, Ended: now}}}, false},
 		{"finished", core.JobStatus{Job: hourly}, false},
 	} {
 		if stalled := (&Judge{Now: now}).aheadOfClock(&tc.job) != nil; stalled != tc.stalled {
@@ -96,7 +96,7 @@ func TestBackendClockAhead(t *testing.T) {
 func TestClockJumpAfterCompletion(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	job := core.JobStatus{Job: core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}, Next: now.Add(time.Hour)}
+	job := core.JobStatus{ID: "poll", Schedule: core.AfterCompletion(time.Minute), Next: now.Add(time.Hour)}
 	for ended, want := range map[time.Duration]bool{-time.Minute: false, 59 * time.Minute: true} {
 		job.Recent = []core.Outcome{{Ended: now.Add(ended)}}
 		if stalled := (&Judge{Now: now}).aheadOfClock(&job) != nil; stalled != want {

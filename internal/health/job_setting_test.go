@@ -24,8 +24,8 @@ func TestJoinWithoutAWindowIsANotice(t *testing.T) {
 		"upstream out of scope":   {func(_, b *core.JobStatus) { b.ID = "other" }, false},
 	} {
 		join := partWayJoin()
-		a := core.JobStatus{Job: core.Job{ID: "a", Schedule: core.Cron("0 2 * * *", "UTC"), OnSuccess: []string{"report"}}}
-		b := core.JobStatus{Job: core.Job{ID: "b", Schedule: core.Cron("30 3 * * *", "UTC"), OnSuccess: []string{"report"}}}
+		a := core.JobStatus{ID: "a", Schedule: core.Cron("0 2 * * *", "UTC"), OnSuccess: []string{"report"}}
+		b := core.JobStatus{ID: "b", Schedule: core.Cron("30 3 * * *", "UTC"), OnSuccess: []string{"report"}}
 		c.change(join, &b)
 		cluster := NewCluster(&core.Survey{Now: joinNow(), Jobs: []core.JobStatus{a, b, *join}})
 		if err := cluster.ReadJoins(t.Context(), &fakeReader{errs: map[string]error{"b": core.ErrForbidden}}, 1); err != nil {

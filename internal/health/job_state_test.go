@@ -43,7 +43,7 @@ func TestShortDelayDoesNotHideAFailure(t *testing.T) {
 		{10 * time.Second, LongWait, StateOverdue},
 	} {
 		job := core.JobStatus{
-			Job:    core.Job{ID: "a", Schedule: core.Every(5 * time.Second)},
+			ID: "a", Schedule: core.Every(5 * time.Second),
 			Next:   now.Add(-c.late),
 			Recent: []core.Outcome{{Kind: core.Failed, Started: now.Add(-c.lastRun), Ended: now.Add(-c.lastRun)}},
 		}
@@ -67,7 +67,7 @@ func TestHealthAfterCompletion(t *testing.T) {
 	}{
 		{core.JobStatus{Job: poll, Next: now.Add(time.Second)}, pods, StateWaiting, time.Second},
 		{core.JobStatus{Job: poll, Next: now.Add(-time.Hour)}, pods, StateOverdue, -time.Hour},
-		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{Run: core.Run{Claimed: now}, State: core.RunStarted}}}, pods, StateRunning, time.Minute},
+		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{Claimed: now, State: core.RunStarted}}}, pods, StateRunning, time.Minute},
 		{core.JobStatus{Job: poll, Pending: []core.RunStatus{{State: core.RunWaiting}}}, nil, StateUnserved, time.Minute},
 	} {
 		judge := Judge{Now: now, Pods: c.pods}

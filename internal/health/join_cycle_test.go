@@ -10,7 +10,7 @@ func TestCycleOfJoins(t *testing.T) {
 	t.Parallel()
 	join := func(id, requires, next string) core.JobStatus {
 		return core.JobStatus{
-			Job:  core.Job{ID: id, Requires: []string{requires}, OnSuccess: []string{next}},
+			ID: id, Requires: []string{requires}, OnSuccess: []string{next},
 			Join: &core.JoinStatus{Missing: []string{requires}},
 		}
 	}
@@ -34,7 +34,7 @@ func TestCycleOfJoins(t *testing.T) {
 			v.Jobs[outside].OnSuccess = []string{"b"}
 		}, true},
 	} {
-		survey := &core.Survey{Jobs: []core.JobStatus{join("a", "b", "c"), join("b", "c", "a"), join("c", "a", "b"), {Job: core.Job{ID: "other"}}}}
+		survey := &core.Survey{Jobs: []core.JobStatus{join("a", "b", "c"), join("b", "c", "a"), join("c", "a", "b"), {ID: "other"}}}
 		c.change(survey)
 		required, err := ReadRequiredJobs(t.Context(), &fakeReader{}, survey.Jobs, 0)
 		if err != nil {

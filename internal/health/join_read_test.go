@@ -11,13 +11,13 @@ import (
 type anyJobReader struct{}
 
 func (anyJobReader) Job(_ context.Context, id string) (core.JobStatus, error) {
-	return core.JobStatus{Job: core.Job{ID: id}}, nil
+	return core.JobStatus{ID: id}, nil
 }
 
 func TestMissingUpstreamJobsAreReadFirst(t *testing.T) {
 	joins := []core.JobStatus{
-		{Job: core.Job{ID: "first", Requires: []string{"a", "b"}}, Join: &core.JoinStatus{Missing: []string{"b"}}},
-		{Job: core.Job{ID: "second", Requires: []string{"c", "d"}}, Join: &core.JoinStatus{Missing: []string{"d"}}},
+		{ID: "first", Requires: []string{"a", "b"}, Join: &core.JoinStatus{Missing: []string{"b"}}},
+		{ID: "second", Requires: []string{"c", "d"}, Join: &core.JoinStatus{Missing: []string{"d"}}},
 	}
 	required, err := ReadRequiredJobs(t.Context(), anyJobReader{}, joins, 2)
 	if err != nil || len(required) != 2 || required["b"] == nil || required["d"] == nil {

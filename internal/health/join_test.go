@@ -16,9 +16,9 @@ func joinNow() time.Time { return time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC) }
 // partWayJoin returns a join that received a success of "a" an hour ago and waits for "b".
 func partWayJoin() *core.JobStatus {
 	return &core.JobStatus{
-		Job: core.Job{ID: "report", Schedule: core.Manual(), Requires: []string{"a", "b"}},
+		ID: "report", Schedule: core.Manual(), Requires: []string{"a", "b"},
 		Join: &core.JoinStatus{
-			Succeeded: []core.UpstreamSuccess{{Trigger: core.Trigger{Job: "a"}, Nominal: joinNow().Add(-time.Hour)}},
+			Succeeded: []core.UpstreamSuccess{{Job: "a", Nominal: joinNow().Add(-time.Hour)}},
 			Missing:   []string{"b"},
 		},
 	}
@@ -29,7 +29,7 @@ func TestJoinHealth(t *testing.T) {
 	running := []core.RunStatus{{State: core.RunStarted}}
 	failed := []core.Outcome{{Kind: core.Failed, Error: "secret"}}
 	retryIn := func(d time.Duration) []core.RunStatus {
-		return []core.RunStatus{{Run: core.Run{Attempt: 2}, State: core.RunWaiting, At: joinNow().Add(d)}}
+		return []core.RunStatus{{Attempt: 2, State: core.RunWaiting, At: joinNow().Add(d)}}
 	}
 	outbox := &core.DownstreamBacklog{Runs: map[string]int{"report": 1}}
 	for _, c := range []struct {
@@ -98,7 +98,7 @@ func TestJoinHealth(t *testing.T) {
 		}, "b (running)", ""},
 	} {
 		join := partWayJoin()
-		b := &core.JobStatus{Job: core.Job{ID: "b", OnSuccess: []string{"report"}}, Next: joinNow().Add(time.Hour)}
+		b := &core.JobStatus{ID: "b", OnSuccess: []string{"report"}, Next: joinNow().Add(time.Hour)}
 		c.change(join, b)
 		judge := Judge{Now: joinNow(), Required: KnownJobs{"b": b}}
 		h := judge.Health(join)
@@ -121,7 +121,7 @@ type fakeReader struct {
 
 func (r *fakeReader) Job(_ context.Context, id string) (core.JobStatus, error) {
 	r.read = append(r.read, id)
-	return core.JobStatus{Job: core.Job{ID: id, OnSuccess: []string{"report"}}, Pending: []core.RunStatus{{State: core.RunStarted}}}, r.errs[id]
+	return core.JobStatus{ID: id, OnSuccess: []string{"report"}, Pending: []core.RunStatus{{State: core.RunStarted}}}, r.errs[id]
 }
 
 func TestOnlyAReadProvesThatAJobDoesNotExist(t *testing.T) {
@@ -129,7 +129,7 @@ func TestOnlyAReadProvesThatAJobDoesNotExist(t *testing.T) {
 	join := partWayJoin()
 	join.Join.Missing = []string{"listed", "unlisted", "hidden", "gone", "beyond-limit"}
 	join.Requires = join.Join.Missing
-	jobs := []core.JobStatus{*join, *join, {Job: core.Job{ID: "listed"}}}
+	jobs := []core.JobStatus{*join, *join, {ID: "listed"}}
 	reader := &fakeReader{errs: map[string]error{"hidden": core.ErrForbidden, "gone": core.ErrNotFound}}
 	required, err := ReadRequiredJobs(t.Context(), reader, jobs, 3)
 	if err != nil || !slices.Equal(reader.read, []string{"unlisted", "hidden", "gone"}) {
@@ -151,7 +151,7 @@ func TestWindowBlocksOnlyAfterALostRun(t *testing.T) {
 	t.Parallel()
 	night := joinNow().Add(-time.Hour)
 	ended := func(kind core.OutcomeKind, after time.Duration) core.Outcome {
-		return core.Outcome{Trigger: core.Trigger{Fire: night.Add(after)}, Kind: kind, Started: night.Add(after), Ended: night.Add(after + time.Second)}
+		return core.Outcome{Fire: night.Add(after), Kind: kind, Started: night.Add(after), Ended: night.Add(after + time.Second)}
 	}
 	const backfill = "belfry job backfill b --from 2026-03-01T02:00:00Z --to 2026-03-01T02:00:00.001Z --yes"
 	for name, c := range map[string]struct {

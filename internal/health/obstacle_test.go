@@ -13,7 +13,7 @@ func TestObstaclesKeepTheirOrder(t *testing.T) {
 	now := time.Date(2020, 1, 1, 3, 0, 0, 0, time.UTC)
 	rate := core.Rate{Starts: 1, Per: time.Hour}
 	task := &core.JobStatus{
-		Job:             core.Job{ID: "work~1", Handler: "work", Group: "g", GroupLimit: 2, GroupRate: rate},
+		ID: "work~1", Handler: "work", Group: "g", GroupLimit: 2, GroupRate: rate,
 		AwaitsMigration: true,
 		Downstream:      &core.DownstreamBacklog{Blocking: true},
 		Pending: []core.RunStatus{

@@ -10,7 +10,7 @@ import (
 func TestStallEndsWithASuccessThatItsCheckCouldNotSee(t *testing.T) {
 	t.Parallel()
 	seen := time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)
-	task := core.JobStatus{Job: core.Job{ID: "work~1", Queue: "q", Handler: "work"}}
+	task := core.JobStatus{ID: "work~1", Queue: "q", Handler: "work"}
 	stall := core.OpenProblem{Kind: string(TasksStalled), Subject: TasksName(&task), Queue: "q", Handler: "work", Seen: seen}
 	for before, want := range map[time.Duration]bool{0: true, time.Second: true, time.Minute: false} {
 		c := &Cluster{Survey: &core.Survey{

@@ -40,9 +40,9 @@ func TestRunProblems(t *testing.T) {
 		{"blocks the next night", 24 * time.Hour, 1, nil, "severe: job-hung: running for 24h0m0s on p, while 1 fire time passed"},
 		{"hangs again", time.Hour, 60, []core.Outcome{ended(core.Cancelled, time.Hour)}, "severe: job-hung: running for 1h0m0s on p, while 60 fire times passed"},
 	} {
-		job := core.JobStatus{Job: core.Job{ID: "j"}, Behind: c.behind, Recent: c.recent}
+		job := core.JobStatus{ID: "j", Behind: c.behind, Recent: c.recent}
 		if c.running > 0 {
-			job.Pending = []core.RunStatus{{Run: core.Run{Claimed: now.Add(-c.running), Pod: "p"}, State: core.RunStarted}}
+			job.Pending = []core.RunStatus{{Claimed: now.Add(-c.running), Pod: "p", State: core.RunStarted}}
 		}
 		judge := Judge{Now: now}
 		got := describe(judge.hungRun(&job)) + describe(judge.ratedFailure(&job))
@@ -78,8 +78,8 @@ func TestHungRunAfterCompletion(t *testing.T) {
 		{time.Hour, nil, "while 60 intervals passed"},
 	} {
 		job := core.JobStatus{
-			Job:     core.Job{ID: "poll", Schedule: core.AfterCompletion(time.Minute)},
-			Pending: []core.RunStatus{{Run: core.Run{Claimed: now.Add(-c.running)}, State: core.RunStarted}},
+			ID: "poll", Schedule: core.AfterCompletion(time.Minute),
+			Pending: []core.RunStatus{{Claimed: now.Add(-c.running), State: core.RunStarted}},
 			Recent:  c.recent,
 		}
 		if got := describe((&Judge{Now: now}).hungRun(&job)); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
@@ -111,7 +111,7 @@ func TestHungRunWithoutOverdueFireTimes(t *testing.T) {
 		"every pod, overlapping": {core.Job{EveryPod: "*", Schedule: everyMinute, Overlap: core.OverlapAllow}, time.Hour, 1, quick, false},
 	} {
 		job := core.JobStatus{Job: c.job, Next: c.job.Schedule.Next(now), Recent: c.recent}
-		job.Pending = []core.RunStatus{{Run: core.Run{Claimed: now.Add(-c.running)}, State: core.RunStarted}}
+		job.Pending = []core.RunStatus{{Claimed: now.Add(-c.running), State: core.RunStarted}}
 		if c.job.Overlap == core.OverlapAllow {
 			job.LastSuccess = now
 		}
@@ -137,9 +137,9 @@ func TestFailedJoinCanWaitOnlyIfAllUpstreamJobsRunSoon(t *testing.T) {
 	for slowest, want := range map[time.Duration]bool{time.Minute: true, 24 * time.Hour: false} {
 		report := []string{"report"}
 		x := &Judge{Now: now, Jobs: []core.JobStatus{
-			{Job: core.Job{ID: "a", Schedule: core.AfterCompletion(time.Minute), OnSuccess: report}, Pending: []core.RunStatus{{}}},
-			{Job: core.Job{ID: "b", OnSuccess: report}, Next: now.Add(slowest)},
-			{Job: core.Job{ID: "report"}, Join: &core.JoinStatus{Missing: []string{"a", "b"}}},
+			{ID: "a", Schedule: core.AfterCompletion(time.Minute), OnSuccess: report, Pending: []core.RunStatus{{}}},
+			{ID: "b", OnSuccess: report, Next: now.Add(slowest)},
+			{ID: "report", Join: &core.JoinStatus{Missing: []string{"a", "b"}}},
 		}}
 		if got := x.canWait(&x.Jobs[2]); got != want {
 			t.Errorf("b fires in %v: canWait is %v", slowest, got)

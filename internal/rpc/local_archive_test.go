@@ -26,7 +26,7 @@ func (a busyArchive) Outcomes(context.Context, archive.OutcomeQuery) iter.Seq2[c
 			if i == 0 || i == a.others+1 {
 				job = "a/job"
 			}
-			if !yield(core.Outcome{Trigger: core.Trigger{Job: job}}, nil) {
+			if !yield(core.Outcome{Job: job}, nil) {
 				return
 			}
 		}

@@ -34,10 +34,8 @@ func roundTrip[T any](t *testing.T, in T) (out T) {
 func TestValuesSurvive(t *testing.T) {
 	t.Parallel()
 	in := core.JobStatus{
-		Job: core.Job{
-			ID: "a", Payload: core.Bytes([]byte(" { }\xff")), Schedule: core.Every(time.Hour), OnEnd: []string{}, Labels: map[string]string{"k": ""},
-			Retry: core.Retry{Max: -1, Jitter: 0.1}, Revision: 1<<64 - 1, Overlap: core.OverlapAllow,
-		},
+		ID: "a", Payload: core.Bytes([]byte(" { }\xff")), Schedule: core.Every(time.Hour), OnEnd: []string{}, Labels: map[string]string{"k": ""},
+		Retry: core.Retry{Max: -1, Jitter: 0.1}, Revision: 1<<64 - 1, Overlap: core.OverlapAllow,
 		Paused: &core.Paused{}, Next: time.Date(12000, 1, 2, 3, 4, 5, 6, time.UTC),
 		Recent: []core.Outcome{{Output: "binary \xff\x00 output"}, {}},
 	}
@@ -62,12 +60,12 @@ func TestSchedulesAndJoinsSurvive(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)
 	in := []core.JobStatus{
-		{Job: core.Job{Schedule: core.Union(core.Cron("H 9,17 * * *", "Europe/Paris"), core.Every(time.Hour), core.At(at))}},
-		{Job: core.Job{Schedule: core.AfterCompletion(5 * time.Minute)}},
+		{Schedule: core.Union(core.Cron("H 9,17 * * *", "Europe/Paris"), core.Every(time.Hour), core.At(at))},
+		{Schedule: core.AfterCompletion(5 * time.Minute)},
 		{
-			Job: core.Job{Schedule: core.Manual(), Requires: []string{"a", "b"}, RequiresWithin: time.Hour},
+			Schedule: core.Manual(), Requires: []string{"a", "b"}, RequiresWithin: time.Hour,
 			Join: &core.JoinStatus{
-				Succeeded: []core.UpstreamSuccess{{Trigger: core.Trigger{Job: "a", Fire: at}, Nominal: at, Received: at}},
+				Succeeded: []core.UpstreamSuccess{{Job: "a", Fire: at, Nominal: at, Received: at}},
 				Missing:   []string{"b"},
 			},
 		},

@@ -13,7 +13,7 @@ func TestWhyNamesTheFullJoinOfABackfill(t *testing.T) {
 	t.Parallel()
 	hour := func(n int) time.Time { return time.Date(2026, 3, 1, n, 0, 0, 0, time.UTC) }
 	job := core.JobStatus{
-		Job: core.Job{ID: "orders", Schedule: core.Every(time.Hour)},
+		ID: "orders", Schedule: core.Every(time.Hour),
 		Fills: []core.Fill{
 			{Next: hour(1), To: hour(3), Count: 2, FullJoin: "report", WaitsFor: "stock"},
 			{Next: hour(3), To: hour(4), Count: 1},

@@ -137,7 +137,7 @@ func (f *fleet) readPage(t *testing.T, q *archive.LinesQuery) (archive.LinesPage
 
 func (f *fleet) readMail(t *testing.T, trigger core.Trigger) time.Duration {
 	t.Helper()
-	page, took := f.readPage(t, &archive.LinesQuery{LogQuery: archive.LogQuery{Job: trigger.Job, Fire: trigger.Fire}})
+	page, took := f.readPage(t, &archive.LinesQuery{Job: trigger.Job, Fire: trigger.Fire})
 	if len(page.Lines) != 1 || page.Lines[0].Text != "sent "+trigger.Job || !page.Log.Complete {
 		t.Errorf("the log of %v is %+v", trigger, page)
 	}
@@ -192,7 +192,7 @@ func TestRelease_SlowLog(t *testing.T) {
 	check(t, err)
 	f.stop()
 	s3.latency.Store(int64(*latency))
-	page, took := f.readPage(t, &archive.LinesQuery{LogQuery: archive.LogQuery{Job: trigger.Job, Fire: trigger.Fire}, Limit: 1000})
+	page, took := f.readPage(t, &archive.LinesQuery{Job: trigger.Job, Fire: trigger.Fire, Limit: 1000})
 	timing.Reportf(t, "a log of %d slowly printed lines took %v at %v of latency", *lines, took, *latency)
 	if len(page.Lines) != *lines || page.Log.Notes() != nil {
 		t.Errorf("the page is %+v", page)

@@ -49,7 +49,7 @@ func (h *slowingHistory) Outcomes(_ context.Context, q archive.OutcomeQuery) ite
 }
 
 func (*slowingHistory) Lines(_ context.Context, q archive.LinesQuery) (archive.LinesPage, error) {
-	log := archive.Log{Trigger: core.Trigger{Job: q.Job, Fire: time.Now()}, Attempt: 1, Attempts: []int{1}, Lines: 1, Complete: true}
+	log := archive.Log{Job: q.Job, Fire: time.Now(), Attempt: 1, Attempts: []int{1}, Lines: 1, Complete: true}
 	return archive.LinesPage{Log: log, Lines: []archive.Line{{Number: 1, Text: longText}}}, nil
 }
 

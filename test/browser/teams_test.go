@@ -13,7 +13,7 @@ import (
 func TestTeamPages(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{RequireToken: true})
-	secret, err := v.s.CreateToken(t.Context(), core.Token{Name: "root", Grant: core.Grant{Role: core.RoleAdmin}})
+	secret, err := v.s.CreateToken(t.Context(), core.Token{Name: "root", Role: core.RoleAdmin})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func TestCheckPartitionClaims(t *testing.T) {
 	begin := time.Unix(1_800_000_000, 0)
 	at := func(ms int) time.Time { return begin.Add(time.Duration(ms) * time.Millisecond) }
 	execution := func(pod string, claimed, started int) evidence.Record {
-		return evidence.Record{Execution: evidence.Execution{Pod: pod, Token: uint64(at(claimed).UnixMicro()), Start: at(started)}} //nolint:gosec // the timestamp is positive
+		return evidence.Record{Pod: pod, Token: uint64(at(claimed).UnixMicro()), Start: at(started)} //nolint:gosec // the timestamp is positive
 	}
 	majority := execution("c", 500, 600)
 	for _, tc := range []struct {
@@ -89,7 +89,7 @@ func TestCheckNoStarts(t *testing.T) {
 	begin := time.Unix(1_800_000_000, 0)
 	s := &testEnv{cut: begin, heal: begin.Add(time.Second)}
 	for ms, want := range map[int]bool{-1: true, 1: false, 999: false, 1001: true} {
-		all := []evidence.Record{{Execution: evidence.Execution{Pod: "a", Start: begin.Add(time.Duration(ms) * time.Millisecond)}}}
+		all := []evidence.Record{{Pod: "a", Start: begin.Add(time.Duration(ms) * time.Millisecond)}}
 		if err := s.checkNoStarts(all); (err == nil) != want {
 			t.Errorf("started at %d ms: %v", ms, err)
 		}
@@ -112,7 +112,7 @@ func TestLongestGap(t *testing.T) {
 	} {
 		var all []evidence.Record
 		for _, s := range tc.starts {
-			all = append(all, evidence.Record{Execution: evidence.Execution{Start: at(s)}})
+			all = append(all, evidence.Record{Start: at(s)})
 		}
 		if got := longestGap(all, at(0), at(10)); got != tc.want {
 			t.Errorf("%s: %v, want %v", tc.name, got, tc.want)

@@ -31,7 +31,7 @@ func TestCount(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := &testEnv{fault: &fault{losesWrites: tc.weak}, t: t, end: from.Add(5*time.Second - recoveryTime)}
-			js := core.JobStatus{Job: core.Job{ID: "j", Schedule: core.Every(time.Second), NotBefore: from, NotAfter: from.Add((fires - 1) * time.Second)}, Counts: tc.counts}
+			js := core.JobStatus{ID: "j", Schedule: core.Every(time.Second), NotBefore: from, NotAfter: from.Add((fires - 1) * time.Second), Counts: tc.counts}
 			started := map[time.Time]time.Time{}
 			for i := range tc.executed {
 				f := from.Add(time.Duration(i) * time.Second)

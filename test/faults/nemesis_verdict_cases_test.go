@@ -65,8 +65,8 @@ func rerunCases() []verdictCase {
 
 func lossCases() []verdictCase {
 	atMostOnce := map[string]expectation{"t": {oneOff: true, acknowledged: true, atMostOnce: true}}
-	lost := &core.Outcome{Trigger: core.Trigger{Job: "t"}, Kind: core.Lost, Session: "a1", Attempt: 1, Ended: time.Unix(40, 0)}
-	skipped := &core.Outcome{Trigger: core.Trigger{Job: "t"}, Kind: core.SkippedMisfire}
+	lost := &core.Outcome{Job: "t", Kind: core.Lost, Session: "a1", Attempt: 1, Ended: time.Unix(40, 0)}
+	skipped := &core.Outcome{Job: "t", Kind: core.SkippedMisfire}
 	return []verdictCase{
 		{name: "never acknowledged", jobs: map[string]expectation{"t": {oneOff: true}}},
 		{name: "never started", want: "did not run"},

@@ -191,7 +191,7 @@ func (l *ledger) checkRate() {
 func (l *ledger) begin(r *core.Run) *runlog.Attempt {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	attempt := &runlog.Attempt{Pod: r.Pod, Line: runlog.Line{Time: time.Now(), Trigger: r.Trigger, Attempt: r.Attempt, Token: r.Token}}
+	attempt := &runlog.Attempt{Pod: r.Pod, Time: time.Now(), Trigger: r.Trigger, Attempt: r.Attempt, Token: r.Token}
 	l.started[r.String()] = l.started[r.String()].With(attempt)
 	l.checkRepeats(l.started[r.String()], runlog.AnyRerun)
 	if r.Handler == "down" { // these runs never overlap

@@ -18,7 +18,7 @@ type orderTest struct {
 // newOrderTest returns an orderTest with n keys, which are multiples of 4 inserted in ascending
 // order.
 func newOrderTest(n int) *orderTest {
-	o := &orderTest{order: order{records: new(records)}, ids: make(map[string]id)}
+	o := &orderTest{records: new(records), ids: make(map[string]id)}
 	for i := range n {
 		o.add(4 * (i + 1))
 	}

@@ -17,8 +17,8 @@ func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	pod := core.Pod{Name: "p", Session: "s", Queues: []string{"default"}, Handlers: []string{"work"}, Running: 4, Stuck: 2, Slots: 4, Beat: now}
-	late := core.JobStatus{Job: core.Job{ID: "late", Handler: "work"}, Next: now.Add(-time.Minute)}
-	busy := core.JobStatus{Job: core.Job{ID: "busy", Handler: "work"}, Next: now.Add(-time.Minute), Pending: []core.RunStatus{{}}}
+	late := core.JobStatus{ID: "late", Handler: "work", Next: now.Add(-time.Minute)}
+	busy := core.JobStatus{ID: "busy", Handler: "work", Next: now.Add(-time.Minute), Pending: []core.RunStatus{{}}}
 	later := late
 	later.ID, later.Next = "later", now.Add(-time.Hour)
 	d := &diagnosis{Time: now}
@@ -46,7 +46,7 @@ func TestDoctorReportsBlockedJoins(t *testing.T) {
 	for i := range 12 {
 		missing := fmt.Sprint("gone", i)
 		cluster.Required[missing] = nil
-		cluster.Jobs = append(cluster.Jobs, core.JobStatus{Job: core.Job{ID: fmt.Sprint("j", i)}, Join: &core.JoinStatus{Missing: []string{missing}}})
+		cluster.Jobs = append(cluster.Jobs, core.JobStatus{ID: fmt.Sprint("j", i), Join: &core.JoinStatus{Missing: []string{missing}}})
 	}
 
 	var d diagnosis

@@ -49,7 +49,7 @@ func runAdd(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	result := redefinition{change: change{Job: job.ID, Change: "created"}}
+	result := redefinition{Job: job.ID, Change: "created"}
 	if c.Bool("replace") {
 		result.Change = "put"
 	}

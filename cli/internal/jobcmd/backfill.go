@@ -85,7 +85,7 @@ func runBackfill(env *cmdutil.Env, c *cli.Context) error {
 
 // backfillRange parses --from and --to.
 func backfillRange(c *cli.Context) (*backfill, error) {
-	b, now := &backfill{change: change{Change: "would be backfilled"}}, time.Now()
+	b, now := &backfill{Change: "would be backfilled"}, time.Now()
 	for _, bound := range []struct {
 		flag string
 		t    *time.Time

@@ -74,7 +74,7 @@ func TestWhyBackfilled(t *testing.T) {
 func TestGetNamesTheFullJoinOfABackfill(t *testing.T) {
 	t.Parallel()
 	job := core.JobStatus{
-		Job:   core.Job{ID: "orders", Schedule: core.Every(time.Hour)},
+		ID: "orders", Schedule: core.Every(time.Hour),
 		Fills: []core.Fill{{Count: 2}, {Count: 3, FullJoin: "report", WaitsFor: "stock"}},
 	}
 	var table strings.Builder

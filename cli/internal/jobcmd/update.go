@@ -76,7 +76,7 @@ func runUpdate(env *cmdutil.Env, c *cli.Context, definition []cli.Flag) error {
 	if !anySet(c, definition) && c.NArg() == 1 {
 		return cmdutil.Usagef("no fields were given, so there is nothing to change; see \"%s --help\"", c.Command.HelpName)
 	}
-	result := redefinition{change: change{Job: id, Change: "updated"}, stored: true}
+	result := redefinition{Job: id, Change: "updated", stored: true}
 	edit := func(job *core.Job) error {
 		old := *job
 		old.Labels = maps.Clone(job.Labels)

@@ -11,7 +11,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/holdscope"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -70,7 +69,7 @@ Notifications and the job belfry:heartbeat continue, unless you add --strict. Wi
 			if h.Reason == "" {
 				return cmdutil.Usagef("--reason is missing; add a text such as --reason \"database upgrade\"")
 			}
-			return change(env, c, &target{Scope: holdscope.Scope{Queues: queuesOf(c)}, strict: h.Strict}, func(ctx context.Context, s client.Client) error {
+			return change(env, c, &target{Queues: queuesOf(c), strict: h.Strict}, func(ctx context.Context, s client.Client) error {
 				return holdQueues(ctx, env, c, s, h)
 			})
 		},
@@ -153,7 +152,7 @@ restart.
 		Flags: changeFlags(drainFlags("`TEXT` to show as the reason")...),
 		Action: func(c *cli.Context) error {
 			pod := c.Args().First()
-			return change(env, c, &target{Scope: holdscope.Scope{Pods: []string{pod}}}, func(ctx context.Context, s client.Client) error { return s.Cordon(ctx, pod, c.String("reason")) })
+			return change(env, c, &target{Pods: []string{pod}}, func(ctx context.Context, s client.Client) error { return s.Cordon(ctx, pod, c.String("reason")) })
 		},
 	}
 }

@@ -12,7 +12,7 @@ import (
 // down gracefully.
 func TestDrainNoticesLostPods(t *testing.T) {
 	t.Parallel()
-	queues, x := []string{"q"}, &target{Scope: holdscope.Scope{Queues: []string{""}}}
+	queues, x := []string{"q"}, &target{Queues: []string{""}}
 	waiting, _, _ := x.classify([]core.Pod{
 		{Name: "busy", Session: "1", Queues: queues, Held: queues, Running: 1},
 		{Name: "stalled", Session: "2", Queues: queues},

@@ -101,7 +101,7 @@ func TestFollowReportsMissedOutcomes(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	line := func(second int) runLine {
 		end := at.Add(time.Duration(second) * time.Second)
-		return runLine{Outcome: &core.Outcome{Trigger: core.Trigger{Job: "j", Fire: end}, Count: 1, Kind: core.Succeeded, Ended: end}}
+		return runLine{Outcome: &core.Outcome{Job: "j", Fire: end, Count: 1, Kind: core.Succeeded, Ended: end}}
 	}
 	f := &follower{ended: map[string]time.Time{}, newest: at}
 	for _, poll := range []struct {
@@ -129,7 +129,7 @@ func TestFollowAlignsManualRuns(t *testing.T) {
 	s := &stream{w: &out, format: output.FormatTable}
 	at := time.Date(2026, 1, 2, 3, 4, 5, 123_000_000, time.UTC)
 	for _, fire := range []time.Time{at, at.Add(500 * time.Microsecond)} {
-		o := core.Outcome{Trigger: core.Trigger{Job: "hello", Fire: fire}, Kind: core.Succeeded, Ended: at, Attempt: 1, Count: 1}
+		o := core.Outcome{Job: "hello", Fire: fire, Kind: core.Succeeded, Ended: at, Attempt: 1, Count: 1}
 		if err := s.line(&runLine{Outcome: &o}, at); err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ func (s oldServer) TaskPage(context.Context, core.TaskQuery) ([]core.JobStatus, 
 func (oldServer) Jobs(_ context.Context, q core.JobQuery) iter.Seq2[core.JobStatus, error] {
 	return func(yield func(core.JobStatus, error) bool) {
 		for _, id := range []string{"7", "mail~70", "sms~6", "sms~7", "sms~70"} {
-			if id > q.After && !yield(core.JobStatus{Job: core.Job{ID: id}}, nil) {
+			if id > q.After && !yield(core.JobStatus{ID: id}, nil) {
 				return
 			}
 		}

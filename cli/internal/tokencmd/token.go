@@ -68,7 +68,7 @@ authenticated (see --http-user-header in belfry serve --help).
 func runCreate(env *cmdutil.Env, c *cli.Context) (err error) {
 	t := core.Token{
 		Name: c.Args().First(), Users: c.StringSlice("user"), Groups: c.StringSlice("group"),
-		Grant: core.Grant{Prefixes: c.StringSlice("prefix"), Queues: c.StringSlice("queue"), Handlers: c.StringSlice("handler")},
+		Prefixes: c.StringSlice("prefix"), Queues: c.StringSlice("queue"), Handlers: c.StringSlice("handler"),
 	}
 	if t.Expires, err = cmdutil.TimeFlag(c, "expires"); err != nil {
 		return err

@@ -78,7 +78,7 @@ func (d *Dispatcher) openLane(o *Observation) *laneState {
 	key := d.laneKeyOf(&o.Label)
 	l := d.lanes[key]
 	if l == nil && d.makeRoom(&key.id, o.Ready) {
-		l = &laneState{laneKey: key, head: head{unread: clock.Never}, override: d.overrides[o.Group]}
+		l = &laneState{laneKey: key, unread: clock.Never, override: d.overrides[o.Group]}
 		l.contender = d.chooser.Add(&l.id, l)
 		d.lanes[key] = l
 		d.laneCount[o.Queue]++

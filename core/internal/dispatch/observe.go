@@ -9,7 +9,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
-	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -189,7 +188,7 @@ func (d *Dispatcher) HandleChange(change *storetype.Change) {
 // plainEntry describes an announced record. The key and the position identify a lane without a group,
 // so such a task needs no read. The scan finds a task that needs several features.
 func (d *Dispatcher) plainEntry(change *storetype.Change, line lane.Line) Observation {
-	o := Observation{LaneEntry: step.LaneEntry{Key: change.Key}, Version: change.Version}
+	o := Observation{Key: change.Key, Version: change.Version}
 	if line < lane.FirstPlainLine || line >= lane.FirstGroupLine {
 		return o
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 const (
@@ -76,7 +75,7 @@ func (d *Dispatcher) HandleOffer(offer *Offer) {
 		return
 	}
 
-	o := &Observation{LaneEntry: step.LaneEntry{Label: offer.Label, Key: offer.Key, At: offer.At, Rev: offer.Rev}, Version: offer.Version}
+	o := &Observation{Label: offer.Label, Key: offer.Key, At: offer.At, Rev: offer.Rev, Version: offer.Version}
 	l := d.openLane(o)
 	if l == nil || len(l.guests) >= maxGuests {
 		return

@@ -9,7 +9,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // A pagingHost leaves the responses to reads to the test.
@@ -32,9 +31,9 @@ func TestUnfinishedReadDoesNotKeepEntriesOfOtherLanes(t *testing.T) {
 	entry := func(group string) dispatch.Observation {
 		label := lane.Label{Queue: "q", Handler: "work", Group: group, Width: 1}
 		return dispatch.Observation{
-			LaneEntry: step.LaneEntry{Label: label, Key: keyPrefix + group, Position: line.Position(scriptStart), At: scriptStart, Ready: scriptStart},
-			Version:   1,
-			InLane:    true,
+			Label: label, Key: keyPrefix + group, Position: line.Position(scriptStart), At: scriptStart, Ready: scriptStart,
+			Version: 1,
+			InLane:  true,
 		}
 	}
 	d.Observe(new(entry("own")))

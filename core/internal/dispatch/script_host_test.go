@@ -12,7 +12,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -85,7 +84,7 @@ func (h *scriptHost) due(query storetype.DueQuery) (page []dispatch.Observation)
 	inIndexOrder := func(a, b dispatch.Observation) int {
 		return cmp.Or(cmp.Compare(a.Position, b.Position), cmp.Compare(a.Key, b.Key))
 	}
-	start := dispatch.Observation{LaneEntry: step.LaneEntry{Position: clock.FromTime(query.From), Key: query.AfterKey}}
+	start := dispatch.Observation{Position: clock.FromTime(query.From), Key: query.AfterKey}
 	for _, o := range slices.SortedFunc(maps.Values(h.records), inIndexOrder) {
 		inRange := o.InLane && inIndexOrder(o, start) > 0 && o.Position < clock.FromTime(query.To)
 		if inRange && o.Key != h.missed && len(page) < query.Limit {

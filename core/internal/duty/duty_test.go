@@ -9,7 +9,6 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -70,7 +69,7 @@ func TestOnePod(t *testing.T) {
 	} {
 		view := &fleet.View{}
 		for i, info := range pods {
-			view.All = append(view.All, &fleet.Peer{Session: storetype.Session{ID: strconv.Itoa(i)}, Status: info})
+			view.All = append(view.All, &fleet.Peer{ID: strconv.Itoa(i), Status: info})
 		}
 		for _, peer := range view.All {
 			if got := rule(Status{Session: peer.ID, Claiming: true, View: view}); got != (peer.ID == want) {

@@ -85,7 +85,7 @@ func (f *Finder) observe(recs []storetype.Record) []dispatch.Observation {
 // Observation describes the job's record. The record counts as in a lane only if that is the lane of
 // its definition.
 func (j *Job) Observation(now clock.Micros) dispatch.Observation {
-	o := dispatch.Observation{LaneEntry: step.LaneEntry{Key: j.Rec.Key}, Version: j.Rec.Version}
+	o := dispatch.Observation{Key: j.Rec.Key, Version: j.Rec.Version}
 	if j.Spec != nil && step.InLane(&j.Rec) {
 		o.LaneEntry = step.LaneEntryOf(&j.Rec, &j.State, now)
 		outdatedLabel := j.Spec.Rev == j.State.SpecRev && o.Label != lane.LabelOf(j.Spec)

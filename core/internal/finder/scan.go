@@ -28,7 +28,7 @@ type scan struct {
 
 // rangeOf returns a scan of the entries of a queue from one time up to another.
 func rangeOf(queue string, stripes []int, from, to clock.Micros, limit int) scan {
-	return scan{DueQuery: storetype.DueQuery{Queue: queue, Stripes: stripes, From: time.UnixMicro(int64(from)).UTC(), To: to.Time(), Limit: limit}}
+	return scan{Queue: queue, Stripes: stripes, From: time.UnixMicro(int64(from)).UTC(), To: to.Time(), Limit: limit}
 }
 
 // linesOf returns a scan of the lanes in the lines from first up to end.

@@ -268,7 +268,7 @@ func (m *SessionManager) LivenessIn(view *View, session string) step.Liveness {
 func (m *SessionManager) track(id string) {
 	m.mu.Lock()
 	if m.peers[id] == nil && id != m.session.ID {
-		m.peers[id] = &Peer{Session: storetype.Session{ID: id, TTL: m.ttl}, since: m.reachable + 3*m.Interval(), absent: true}
+		m.peers[id] = &Peer{ID: id, TTL: m.ttl, since: m.reachable + 3*m.Interval(), absent: true}
 	}
 	m.mu.Unlock()
 	m.Refresh()

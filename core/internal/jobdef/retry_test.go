@@ -10,7 +10,7 @@ import (
 )
 
 func TestRetryJitterCanBeSwitchedOff(t *testing.T) {
-	spec := Spec{Job: Job{ID: "exact", Schedule: schedule.Manual()}}
+	spec := Spec{ID: "exact", Schedule: schedule.Manual()}
 	spec.Retry.Jitter = -1
 	if err := spec.ValidateStored(); err != nil {
 		t.Error(err)

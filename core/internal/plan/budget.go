@@ -122,7 +122,7 @@ type Load struct {
 func (p *Plan) Load() Load {
 	oldest, allowance := p.waiting.oldest(), p.earlyAllowance()
 	load := Load{
-		Backlog:   Backlog{Behind: p.waiting.behind(p.now.Store - 20*clock.Millisecond), Grace: p.Grace()},
+		Behind: p.waiting.behind(p.now.Store - 20*clock.Millisecond), Grace: p.Grace(),
 		Free:      p.free(),
 		Claimable: max(0, allowance, p.free()),
 		NoBudget:  allowance <= p.keptForSlots(),

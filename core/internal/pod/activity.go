@@ -63,7 +63,7 @@ func (l *activityLog) of(spec *jobdef.Spec) *activity {
 	class := activityClassOf(spec)
 	a := l.byClass[class]
 	if a == nil {
-		a = &activity{Activity: fleet.Activity{ActivityClass: class}}
+		a = &activity{ActivityClass: class}
 		l.byClass = lazymap.Set(l.byClass, class, a)
 	}
 	return a

@@ -92,17 +92,15 @@ func (pod *Pod) publishStatus(load *plan.Load, now clock.Reading) {
 	// Briefly waiting for short runs to finish does not make the pod full.
 	stalled := load.NoBudget && load.Behind || load.Free <= 0 && pod.feed.Stalled() || pod.feed.Isolating()
 	status := &podStatus{
-		urgentStatus: urgentStatus{
-			full:        stalled && pod.session.id != "" && !pod.session.clockOff,
-			backlog:     pod.feed.Backlogged(),
-			claimsUntil: pod.session.drain.at,
-			admission:   pod.admission.Status(),
-			overrides:   pod.overrides.version,
-		},
-		running:    pod.runner.Working(),
-		finishing:  pod.runs.finishingQueues(pod.filter, pod.runner),
-		isolating:  pod.feed.Isolating(),
-		neededHelp: pod.feed.NeededHelp(),
+		full:        stalled && pod.session.id != "" && !pod.session.clockOff,
+		backlog:     pod.feed.Backlogged(),
+		claimsUntil: pod.session.drain.at,
+		admission:   pod.admission.Status(),
+		overrides:   pod.overrides.version,
+		running:     pod.runner.Working(),
+		finishing:   pod.runs.finishingQueues(pod.filter, pod.runner),
+		isolating:   pod.feed.Isolating(),
+		neededHelp:  pod.feed.NeededHelp(),
 	}
 	old := cmp.Or(pod.heartbeat.status.Load(), status)
 	if status.full || status.backlog {

@@ -78,7 +78,7 @@ func (job *heldJob) hasEvent(eventType step.EventType, claim string) bool {
 
 // returnedEvent returns the event that gives up the claim of a run whose handler has not started.
 func returnedEvent(claim string) step.Event {
-	return step.Event{Type: step.EventReturned, RunResult: step.RunResult{Claim: claim}}
+	return step.Event{Type: step.EventReturned, Claim: claim}
 }
 
 // claimableAhead reports whether the entry may be claimed before it is due. The entry must be for

@@ -41,7 +41,7 @@ func (s *ownSession) renewalTime(held *heldRun) clock.Micros {
 func (s *ownSession) queueClaimRenewals(job *heldJob, now clock.Reading) {
 	for _, held := range job.runs {
 		if now.Store >= s.renewalTime(held) && !job.hasEvent(step.EventClaimRenewed, held.Run.Claim) {
-			job.events = append(job.events, step.Event{Type: step.EventClaimRenewed, RunResult: step.RunResult{Claim: held.Run.Claim}})
+			job.events = append(job.events, step.Event{Type: step.EventClaimRenewed, Claim: held.Run.Claim})
 		}
 	}
 }

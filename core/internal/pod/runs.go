@@ -71,7 +71,7 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 	}
 
 	held := &heldRun{
-		Call:         runner.Call{Spec: job.Spec, Run: run, Session: session, FromLane: job.turn != nil},
+		Spec: job.Spec, Run: run, Session: session, FromLane: job.turn != nil,
 		job:          job,
 		owner:        session,
 		claimed:      now.Mono,

@@ -98,7 +98,7 @@ func (r *Runner) callHandler(c *Call) *Failure {
 // failed if it was interrupted by a lost session, by the drain timeout or by the signal that also
 // stops its pod. In those cases the job's Recover policy decides what happens to the run.
 func (c *Call) resultOf(failed *Failure, at clock.Micros) Result {
-	result := Result{Call: c, Type: step.EventFinished, RunResult: step.RunResult{Claim: c.Run.Claim, Kind: step.Succeeded, Started: c.started, At: at}}
+	result := Result{Call: c, Type: step.EventFinished, Claim: c.Run.Claim, Kind: step.Succeeded, Started: c.started, At: at}
 	result.Output, result.Wrote = c.Output.Kept()
 	if failed == nil {
 		return result

@@ -125,7 +125,7 @@ func (r *Runner) Stop(c *Call, cause error, now clock.Reading) {
 	}
 
 	c.done = true
-	c.result = Result{Call: c, Last: true, Type: step.EventReturned, RunResult: step.RunResult{Claim: c.Run.Claim}}
+	c.result = Result{Call: c, Last: true, Type: step.EventReturned, Claim: c.Run.Claim}
 	if errors.Is(cause, errs.ErrCancelled) {
 		c.result.Type = step.EventFinished
 		c.result.Kind = step.Cancelled

@@ -24,15 +24,15 @@ func TestGroupGrants(t *testing.T) {
 		requests []Request
 		want     []string
 	}{
-		{"all slots are free", nil, pod("a", 0), []Request{{Job: "x", Limits: Limits{Limit: 2}, Since: 1}, {Job: "y", Limits: Limits{Limit: 2}, Since: 2}, {Job: "z", Limits: Limits{Limit: 2}, Since: 3}}, []string{"x", "y"}},
-		{"this pod and another each hold a slot", []Member{pod("b", 3, "p")}, pod("a", 3, "q"), []Request{{Job: "x", Limits: Limits{Limit: 3}, Since: 1}, {Job: "y", Limits: Limits{Limit: 3}, Since: 2}}, []string{"x"}},
-		{"slots of a dead pod are free", []Member{pod("c", 1, "p")}, pod("a", 0), []Request{{Job: "x", Limits: Limits{Limit: 1}, Since: 1}}, []string{"x"}},
-		{"an earlier waiter goes first", []Member{waiting("b", 1, 4)}, pod("a", 0), []Request{{Job: "x", Limits: Limits{Limit: 1}, Since: 5}}, nil},
-		{"slots that an earlier waiter does not need are granted", []Member{waiting("b", 2, 4)}, pod("a", 0), []Request{{Job: "x", Limits: Limits{Limit: 2}, Since: 5}}, []string{"x"}},
-		{"a later waiter does not go first", []Member{waiting("b", 1, 6)}, pod("a", 0), []Request{{Job: "x", Limits: Limits{Limit: 1}, Since: 5}}, []string{"x"}},
-		{"a remote waiter with limit 1 is not overtaken", []Member{pod("b", 3, "p"), waiting("d", 1, 4)}, pod("a", 0), []Request{{Job: "x", Limits: Limits{Limit: 3}, Since: 5}}, nil},
-		{"a local waiter with limit 1 is not overtaken", []Member{pod("b", 3, "p")}, pod("a", 0), []Request{{Job: "x", Limits: Limits{Limit: 1}, Since: 4}, {Job: "y", Limits: Limits{Limit: 3}, Since: 5}}, nil},
-		{"a holder with limit 1 blocks all other runs", []Member{pod("b", 1, "p")}, pod("a", 0), []Request{{Job: "x", Limits: Limits{Limit: 3}, Since: 5}}, nil},
+		{"all slots are free", nil, pod("a", 0), []Request{{Job: "x", Limit: 2, Since: 1}, {Job: "y", Limit: 2, Since: 2}, {Job: "z", Limit: 2, Since: 3}}, []string{"x", "y"}},
+		{"this pod and another each hold a slot", []Member{pod("b", 3, "p")}, pod("a", 3, "q"), []Request{{Job: "x", Limit: 3, Since: 1}, {Job: "y", Limit: 3, Since: 2}}, []string{"x"}},
+		{"slots of a dead pod are free", []Member{pod("c", 1, "p")}, pod("a", 0), []Request{{Job: "x", Limit: 1, Since: 1}}, []string{"x"}},
+		{"an earlier waiter goes first", []Member{waiting("b", 1, 4)}, pod("a", 0), []Request{{Job: "x", Limit: 1, Since: 5}}, nil},
+		{"slots that an earlier waiter does not need are granted", []Member{waiting("b", 2, 4)}, pod("a", 0), []Request{{Job: "x", Limit: 2, Since: 5}}, []string{"x"}},
+		{"a later waiter does not go first", []Member{waiting("b", 1, 6)}, pod("a", 0), []Request{{Job: "x", Limit: 1, Since: 5}}, []string{"x"}},
+		{"a remote waiter with limit 1 is not overtaken", []Member{pod("b", 3, "p"), waiting("d", 1, 4)}, pod("a", 0), []Request{{Job: "x", Limit: 3, Since: 5}}, nil},
+		{"a local waiter with limit 1 is not overtaken", []Member{pod("b", 3, "p")}, pod("a", 0), []Request{{Job: "x", Limit: 1, Since: 4}, {Job: "y", Limit: 3, Since: 5}}, nil},
+		{"a holder with limit 1 blocks all other runs", []Member{pod("b", 1, "p")}, pod("a", 0), []Request{{Job: "x", Limit: 3, Since: 5}}, nil},
 	}
 	for _, c := range cases {
 		gs := State{Pods: c.others}

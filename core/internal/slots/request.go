@@ -116,7 +116,7 @@ type group struct {
 func (t *Table) open(name string) *group {
 	g := t.groups[name]
 	if g == nil {
-		g = &group{record: record{name: name}}
+		g = &group{name: name}
 		t.groups[name] = g
 	}
 	t.wake(g)

@@ -81,7 +81,7 @@ type Table struct {
 func New(config Config) *Table {
 	t := &Table{config: config, groups: map[string]*group{}, missed: map[any]miss{}, batches: map[int]int{}}
 	for _, queue := range config.Queues {
-		t.rates = append(t.rates, &queueRate{record: record{name: keyspace.QueueRateGroup(queue)}, queue: queue, permits: config.Lanes.Permits(queue)})
+		t.rates = append(t.rates, &queueRate{name: keyspace.QueueRateGroup(queue), queue: queue, permits: config.Lanes.Permits(queue)})
 	}
 	return t
 }

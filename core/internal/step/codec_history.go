@@ -64,7 +64,7 @@ func SlotOf(seq uint64, keep int) int { return int(seq % uint64(keep)) } //nolin
 // "" if the name is unknown.
 func OutcomeOf(spec *jobdef.Spec, ended *EndedRun, pod func(session string) string) *Outcome {
 	out := &Outcome{
-		Trigger:  Trigger{Job: spec.ID, Fire: ended.Run.Fire.Time()},
+		Job: spec.ID, Fire: ended.Run.Fire.Time(),
 		Count:    ended.Count,
 		Kind:     ended.Kind,
 		Nominal:  ended.Run.Nominal.Time(),

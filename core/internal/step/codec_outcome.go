@@ -123,7 +123,7 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 	var cause Cause
 	var at clock.InstantReader
 	o = Outcome{
-		Trigger: Trigger{Job: e.Job, Fire: at.Read("fire", e.Fire)},
+		Job: e.Job, Fire: at.Read("fire", e.Fire),
 		Through: at.Read("through", e.Through),
 		Count:   e.Count,
 		Nominal: at.Read("nominal", e.Nominal),

@@ -14,7 +14,7 @@ import (
 func goldenOutcome() (Outcome, string) {
 	at := time.Date(2026, 1, 1, 0, 0, 0, 120000, time.UTC)
 	o := Outcome{
-		Trigger: Trigger{Job: "digest", Fire: at}, Through: at.Add(time.Second), Count: 2, Kind: Failed, Nominal: at,
+		Job: "digest", Fire: at, Through: at.Add(time.Second), Count: 2, Kind: Failed, Nominal: at,
 		Attempt: 3, Token: 17, Cause: CauseManual, Pod: "p", Session: "s7", Started: at.Add(time.Millisecond),
 		Ended: at.Add(time.Minute), Reason: "why", Error: "a < b", Output: "line\n",
 	}
@@ -47,7 +47,7 @@ func TestOutcomeLimits(t *testing.T) {
 		{"not UTF-8", strings.Repeat("\xff", 100_000), maxError - 1, MaxOutput - 1},
 		{"escapes", strings.Repeat("\x01", 100_000), maxError, MaxOutput / 8},
 	} {
-		o := Outcome{Trigger: Trigger{Job: "j"}, Kind: Failed, Reason: c.in, Error: c.in, Output: c.in + "end"}
+		o := Outcome{Job: "j", Kind: Failed, Reason: c.in, Error: c.in, Output: c.in + "end"}
 		b := encodeOutcome(&o)
 		got, err := DecodeOutcome(b)
 		switch {

@@ -119,7 +119,7 @@ func TestStreakAfterALostRunIsCorrected(t *testing.T) {
 		lost := f.st.Runs[0]
 		f.finishAll(func(*Run) OutcomeKind { return Lost })
 		next := f.endRuns(2, Failed)
-		f.step(Event{Type: EventFinished, Run: &lost, RunResult: RunResult{Claim: lost.Claim, Kind: kind, At: f.env.Now}})
+		f.step(Event{Type: EventFinished, Run: &lost, Claim: lost.Claim, Kind: kind, At: f.env.Now})
 		f.endRuns(6, Failed)
 		f.wantStreak(map[OutcomeKind]Streak{
 			Succeeded: {Count: 8, Since: next},

@@ -219,13 +219,13 @@ func TestJoinCountsALateSuccessThroughOnEnd(t *testing.T) {
 	m.add(jobdef.Job{ID: id, Schedule: schedule.Manual(), OnEnd: []string{"cleanup", "report"}})
 	upstream := m.records[id]
 	run := upstream.step(Event{Type: EventRunNow}).Start[0]
-	upstream.step(Event{Type: EventReleased, RunResult: RunResult{Claim: run.Claim}})
+	upstream.step(Event{Type: EventReleased, Claim: run.Claim})
 	upstream.step(Event{Type: EventDeliveryAck, Ack: m.deliver(id)})
 	if upstream.st.Counts.Lost != 1 {
 		t.Fatalf("the run is not lost: %+v", upstream.st.Counts)
 	}
 
-	upstream.step(Event{Type: EventFinished, Run: &run, RunResult: RunResult{Claim: run.Claim, Kind: Succeeded, At: upstream.env.Now}})
+	upstream.step(Event{Type: EventFinished, Run: &run, Claim: run.Claim, Kind: Succeeded, At: upstream.env.Now})
 	older, err := DecodeState([]byte(strings.Replace(string(EncodeState(&upstream.st)), `"joins"`, `"unknown"`, 1)))
 	if err != nil || len(older.UndeliveredRuns(upstream.spec)) > 0 {
 		t.Errorf("an older pod would trigger the jobs again, or fail: %v", err)

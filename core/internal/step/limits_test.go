@@ -65,7 +65,7 @@ func (f *fleetRecord) finishAll(result func(*Run) OutcomeKind) {
 	var events []Event
 	for i := range f.st.Runs {
 		if r := &f.st.Runs[i]; r.Claim != "" {
-			events = append(events, Event{Type: EventFinished, RunResult: RunResult{Claim: r.Claim, Kind: result(r), At: f.env.Now, Text: strings.Repeat("\x00", maxError)}})
+			events = append(events, Event{Type: EventFinished, Claim: r.Claim, Kind: result(r), At: f.env.Now, Text: strings.Repeat("\x00", maxError)})
 		}
 	}
 	f.step(events...)
@@ -95,8 +95,8 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 			f.st.Counts.Fires++
 			f.st.Counts.Failed++
 			f.st.IrregularFailure = &IrregularFailure{
-				LatestFailure: LatestFailure{Fire: clock.MaxInstant, Kind: Failed, Error: strings.Repeat("\x00", maxBriefText)},
-				Requests:      slices.Repeat([]FailedRequest{largestRequest}, maxFailedRequests),
+				Fire: clock.MaxInstant, Kind: Failed, Error: strings.Repeat("\x00", maxBriefText),
+				Requests: slices.Repeat([]FailedRequest{largestRequest}, maxFailedRequests),
 			}
 		}
 		f.finishAll(func(r *Run) OutcomeKind { return []OutcomeKind{Failed, Succeeded}[r.Attempt-1] })

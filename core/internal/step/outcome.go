@@ -64,7 +64,7 @@ func NoPod(string) string { return "" }
 // SummaryOutcome converts a recent outcome to an [Outcome], without the details in the history.
 func SummaryOutcome(spec *jobdef.Spec, r *RecentOutcome) Outcome {
 	o := Outcome{
-		Trigger: Trigger{Job: spec.ID, Fire: r.Fire.Time()},
+		Job: spec.ID, Fire: r.Fire.Time(),
 		Through: r.Through.Time(),
 		Count:   max(r.Count, 1),
 		Kind:    r.Kind,

@@ -250,7 +250,7 @@ func (c *cluster) heal(del bool) error {
 		c.refresh(i)
 		var events []Event
 		for claim := range c.held[c.pods[i].session] {
-			events = append(events, Event{Type: EventFinished, RunResult: RunResult{Claim: claim, Kind: Succeeded, Started: c.now - clock.Second, At: c.now}})
+			events = append(events, Event{Type: EventFinished, Claim: claim, Kind: Succeeded, Started: c.now - clock.Second, At: c.now})
 		}
 		if i > 0 && len(events) == 0 {
 			continue

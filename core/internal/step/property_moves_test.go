@@ -72,7 +72,7 @@ func (c *cluster) move(m testMove) error {
 	case 15:
 		if claim := c.someRun(i, b); claim != "" {
 			c.refresh(i)
-			return c.podStep(i, []Event{{Type: EventClaimRenewed, RunResult: RunResult{Claim: claim}}}, b%3, 0, false)
+			return c.podStep(i, []Event{{Type: EventClaimRenewed, Claim: claim}}, b%3, 0, false)
 		}
 	case 16:
 		c.note("pod %d dies", i)
@@ -128,15 +128,15 @@ func (c *cluster) report(i, a, b int) error {
 	}
 	now := c.now + c.pods[i].skew
 	kind := []OutcomeKind{Succeeded, Succeeded, Failed, Failed, TimedOut, Cancelled}[b%6]
-	ev := Event{Type: EventFinished, RunResult: RunResult{Claim: claim, Kind: kind, At: now - clock.Micros(a%4)*3*clock.Millisecond, Permanent: a%11 == 0, After: time.Duration(b%3) * time.Second}}
+	ev := Event{Type: EventFinished, Claim: claim, Kind: kind, At: now - clock.Micros(a%4)*3*clock.Millisecond, Permanent: a%11 == 0, After: time.Duration(b%3) * time.Second}
 	if ev.At < max(r.Fire, r.At) {
 		ev.At = now
 	}
 	switch b % 13 {
 	case 0:
-		ev = Event{Type: EventReleased, RunResult: RunResult{Claim: claim}}
+		ev = Event{Type: EventReleased, Claim: claim}
 	case 1:
-		ev = Event{Type: EventReturned, RunResult: RunResult{Claim: claim}}
+		ev = Event{Type: EventReturned, Claim: claim}
 	}
 	c.refresh(i)
 	return c.podStep(i, []Event{ev}, a%3, clock.Micros(a%2)*maxTestLead, false)

@@ -235,7 +235,7 @@ func (sc *script) work(a *args) error {
 		}
 		events = nil
 		for claim := range sc.held[pod] {
-			events = append(events, Event{Type: EventFinished, RunResult: RunResult{Claim: claim, Kind: Succeeded, Started: sc.now, At: sc.now}})
+			events = append(events, Event{Type: EventFinished, Claim: claim, Kind: Succeeded, Started: sc.now, At: sc.now})
 		}
 		clear(sc.held[pod])
 		if len(events) == 0 && (sc.due == 0 || sc.due > sc.now) {
@@ -337,8 +337,9 @@ func (sc *script) ofRun(cmd string, a *args) (Event, bool) {
 	}
 	at := a.instant("ended", sc.now)
 	r := sc.byToken[a.text("token", "")]
-	return Event{Type: typ, Run: &r, RunResult: RunResult{
+	return Event{
+		Type: typ, Run: &r,
 		Kind: kind, Claim: r.Claim, Started: a.instant("started", r.At), At: at,
 		Permanent: a.flag("permanent"), After: time.Duration(a.span("after", 0)) * time.Microsecond,
-	}}, true
+	}, true
 }

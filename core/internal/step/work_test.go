@@ -197,7 +197,7 @@ func TestLostCustomRunIsWithdrawnOnlyForItsOwnPod(t *testing.T) {
 		if f.st.CurrentIrregularFailure() == nil {
 			t.Fatalf("the failure has ended after %d of %d late successes", i, len(lost))
 		}
-		f.step(Event{Type: EventFinished, Run: &lost[i], RunResult: RunResult{Claim: lost[i].Claim, Kind: Succeeded, At: f.env.Now}})
+		f.step(Event{Type: EventFinished, Run: &lost[i], Claim: lost[i].Claim, Kind: Succeeded, At: f.env.Now})
 	}
 	if failure := f.st.IrregularFailure; failure != nil {
 		t.Errorf("the state still has %+v", failure)
@@ -262,7 +262,7 @@ func TestSuccessOfAnEarlierRunLeavesALaterFailure(t *testing.T) {
 		runs := f.st.Runs
 		for _, i := range []int{0, 2, 1} {
 			kind := []OutcomeKind{Failed, Succeeded, Failed}[i]
-			f.step(Event{Type: EventFinished, RunResult: RunResult{Claim: runs[i].Claim, Kind: kind, At: f.env.Now}})
+			f.step(Event{Type: EventFinished, Claim: runs[i].Claim, Kind: kind, At: f.env.Now})
 		}
 		f.wantStreak(Streak{Count: 1, Since: runs[2].Fire})
 		f.runNight(Succeeded)
@@ -280,7 +280,7 @@ func TestLostCustomRunIsWithdrawnWithoutEndingTheStreak(t *testing.T) {
 		t.Error("the lost run is not reported")
 	}
 
-	f.step(Event{Type: EventFinished, Run: &lost, RunResult: RunResult{Claim: lost.Claim, Kind: Succeeded, At: f.env.Now}})
+	f.step(Event{Type: EventFinished, Run: &lost, Claim: lost.Claim, Kind: Succeeded, At: f.env.Now})
 	f.wantStreak(Streak{Count: 1, Since: night})
 	if failure := f.st.IrregularFailure; failure != nil {
 		t.Errorf("the state still has %+v", failure)

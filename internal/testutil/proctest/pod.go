@@ -79,7 +79,7 @@ func podArgs(name string, args []string) []string {
 
 func startPod(t testing.TB, name string, cmd *exec.Cmd) *Pod {
 	t.Helper()
-	p := &Pod{Name: name, Process: Process{t: t, what: "pod " + name}}
+	p := &Pod{Name: name, t: t, what: "pod " + name}
 	cmd.Env = append(os.Environ(), "BELFRY_BACKEND=")
 	if cmd.Stderr == nil {
 		cmd.Stdout, cmd.Stderr = &p.out, &p.out

@@ -38,7 +38,7 @@ func StartRedis(t testing.TB, args ...string) *Redis {
 func StartRedisOn(t testing.TB, h *Host, args ...string) *Redis {
 	t.Helper()
 	binary := Find(t, "redis", "redis-server")
-	r := &Redis{Addr: QuietAddr(t), Dir: t.TempDir(), Process: Process{t: t, what: "redis-server"}, args: append([]string{binary}, args...), host: h}
+	r := &Redis{Addr: QuietAddr(t), Dir: t.TempDir(), t: t, what: "redis-server", args: append([]string{binary}, args...), host: h}
 	if h != nil {
 		r.Addr, r.args = net.JoinHostPort(h.Addr, "6379"), append(r.args, "--protected-mode", "no")
 	}

@@ -57,7 +57,7 @@ type fixture struct {
 // newFixture returns an FSM for cluster c in epoch e1.
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	f := &fixture{logBuilder: logBuilder{clock: noon.UnixMicro()}}
+	f := &fixture{clock: noon.UnixMicro()}
 	f.FSM = New(func(err error) { f.halts = append(f.halts, err) })
 	t.Cleanup(f.Close)
 	f.raw(hraft.LogConfiguration, nil)

@@ -24,7 +24,7 @@ func TestRepliesWaitForAddressChange(t *testing.T) {
 		if err := heartbeat(r); err != nil { // takes the follower to term 2
 			return err
 		}
-		request := &hraft.InstallSnapshotRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}, Term: 1}
+		request := &hraft.InstallSnapshotRequest{ProtocolVersion: hraft.ProtocolVersionMax, Term: 1}
 		return r.leader.InstallSnapshot("follower", followerAddr, request, &hraft.InstallSnapshotResponse{}, strings.NewReader(""))
 	}
 

@@ -97,8 +97,8 @@ func newPushRig(t *testing.T) *pushRig {
 // appendRequest returns a request of the given term with count entries after the entry previous.
 func appendRequest(term, previous, previousTerm, count uint64) *hraft.AppendEntriesRequest {
 	request := &hraft.AppendEntriesRequest{
-		RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax, Addr: []byte("leader:1")},
-		Term:      term, PrevLogEntry: previous, PrevLogTerm: previousTerm,
+		ProtocolVersion: hraft.ProtocolVersionMax, Addr: []byte("leader:1"),
+		Term: term, PrevLogEntry: previous, PrevLogTerm: previousTerm,
 	}
 	for i := range count {
 		request.Entries = append(request.Entries, &hraft.Log{Index: previous + 1 + i, Term: term})

@@ -34,7 +34,7 @@ func (t *Transport) handleHeartbeat(rpc hraft.RPC) {
 	default: // the main loop is busy, and another heartbeat is waiting for it
 	}
 	rpc.Respond(&hraft.AppendEntriesResponse{
-		RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}, Term: heartbeat.Term, Success: true,
+		ProtocolVersion: hraft.ProtocolVersionMax, Term: heartbeat.Term, Success: true,
 	}, nil)
 }
 

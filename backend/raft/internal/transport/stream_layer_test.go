@@ -92,7 +92,7 @@ func exchange(t *testing.T, a, b *testNode) {
 	entries := []*hraft.Log{{Index: 1, Data: bytes.Repeat([]byte("x"), 100_000)}, {Index: 2}}
 	for term := range uint64(5) {
 		var res hraft.AppendEntriesResponse
-		q := hraft.AppendEntriesRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: 3, Addr: []byte(a.addr())}, Term: term, Entries: entries}
+		q := hraft.AppendEntriesRequest{ProtocolVersion: 3, Addr: []byte(a.addr()), Term: term, Entries: entries}
 		if err := a.transport.AppendEntries(hraft.ServerID(b.id), b.addr(), &q, &res); err != nil || res.Term != term || res.LastLog != 2 {
 			t.Fatalf("append from %s to %s: %+v, %v", a.id, b.id, res, err)
 		}
@@ -101,7 +101,7 @@ func exchange(t *testing.T, a, b *testNode) {
 		t.Errorf("%d connections for five requests, want the one", open)
 	}
 	var res hraft.InstallSnapshotResponse
-	q := hraft.InstallSnapshotRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: 3}, SnapshotVersion: 1, Size: 1 << 20}
+	q := hraft.InstallSnapshotRequest{ProtocolVersion: 3, SnapshotVersion: 1, Size: 1 << 20}
 	data := bytes.NewReader(make([]byte, q.Size))
 	if err := a.transport.InstallSnapshot(hraft.ServerID(b.id), b.addr(), &q, &res, data); err != nil || res.Term != 1<<20 {
 		t.Fatalf("snapshot from %s to %s: %+v, %v", a.id, b.id, res, err)
