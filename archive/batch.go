@@ -101,8 +101,8 @@ func decodeRecords(data []byte) ([]record, error) {
 		}
 		r := record{
 			shard: data[0],
-			Time:  time.Unix(0, int64(binary.BigEndian.Uint64(data[1:]))).UTC(),
-		} //nolint:gosec // see encodeRecords
+			Time:  time.Unix(0, int64(binary.BigEndian.Uint64(data[1:]))).UTC(), //nolint:gosec // see encodeRecords
+		}
 		data = data[9:]
 		var fields [2][]byte
 		for i := range fields {

@@ -34,7 +34,7 @@ func (d *dispatchSim) putBurst(r *rand.Rand) {
 	jobs := make([]*modelJob, oneOf(r, 20, 300, 300))
 	for n := range jobs {
 		id := fmt.Sprint("job-", n)
-		jobs[n] = &modelJob{Job: core.Job{ID: id, Schedule: schedule}, lane: &modelLane{name: id}, duration: d.jobTime, inBurst: true}
+		jobs[n] = &modelJob{ID: id, Schedule: schedule, lane: &modelLane{name: id}, duration: d.jobTime, inBurst: true}
 	}
 	d.putJobs(jobs, fmt.Sprintf("%d jobs that take %v are stored with %v", len(jobs), d.jobTime, schedule))
 }

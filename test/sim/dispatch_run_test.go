@@ -92,11 +92,12 @@ func newDispatchSim(t *testing.T, config *dispatchConfig) *dispatchSim {
 	w.Shape = Shape{TTL: dispatchTTL, NoClock: config.on["no-clock"], PushHeartbeats: config.on["no-clock"]}
 	w.faults = faults{OneWay: config.oneWay}
 	w.server.onCommit = func(*change) {}
-	d := &dispatchSim{w: w, dispatchModel: dispatchModel{
-		dispatchConfig: config, dispatchHistory: dispatchHistory{t: t, start: w.start, reported: map[string]bool{}},
+	d := &dispatchSim{
+		w:              w,
+		dispatchConfig: config, t: t, start: w.start, reported: map[string]bool{},
 		tasks: map[string]*modelTask{}, lanes: map[string]*modelLane{}, holds: map[string]time.Time{},
 		live: make([]*modelPod, len(config.pods)), queueStarts: map[string]startTimes{}, jobs: map[string]*modelJob{},
-	}}
+	}
 	d.operator = d.newClient("operator", 0).scheduler
 	d.clients = []*dispatchClient{d.newClient("exact", 0), d.newClient("ahead", clientSkew), d.newClient("behind", -clientSkew)}
 	return d

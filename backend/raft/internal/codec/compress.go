@@ -28,7 +28,8 @@ func CompressBatch(known Position, ops []core.Op) []byte {
 	*buf = appendBatch((*buf)[:0], known, ops)
 	out := bufferPool.Get().(*[]byte) //nolint:forcetypeassert // the pool holds only this type
 	defer bufferPool.Put(out)
-	*out = s2.Encode((*out)[:cap(*out)], *buf) // s2 needs a worst-case buffer, about six times the result
+	// s2 needs a worst-case buffer, about six times the result.
+	*out = s2.Encode((*out)[:cap(*out)], *buf) //nolint:staticcheck // S2 is part of the log format, which older members must read
 	return bytes.Clone(*out)
 }
 
