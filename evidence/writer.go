@@ -24,8 +24,9 @@ const (
 	// file name is limited to 255 bytes.
 	maxNamePart = 100
 
+	// Everyone may read the files, because the analyzer may run as another user.
 	dirMode  fs.FileMode = 0o755
-	fileMode fs.FileMode = 0o644 // the analyzer may run as another user
+	fileMode fs.FileMode = 0o644
 )
 
 // A Writer appends executions to the log in a directory, using one file for each pod and session.
