@@ -89,9 +89,10 @@ func (c *Comparison) Validate() error {
 		}
 	}
 	refuse(len(c.Entrants) == 0, "backends", "the list is empty", "specify at least one backend")
-	refuse(c.Repeats < 0 || c.Repeats == 0 && c.Tasks == 0 && len(c.TaskLoads) == 0 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d", maxRepeats))
+	refuse(c.Repeats < 0 || c.Repeats == 0 && c.Tasks == 0 && len(c.TaskLoads) == 0 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d, or 0 together with tasks or task workloads", maxRepeats))
 	refuse(c.Others < 0 || c.Others > maxRepeats, "sweep-repeat", fmt.Sprintf("%d is out of range", c.Others), fmt.Sprintf("use 1 to %d", maxRepeats))
 	refuse(c.TaskRepeats < 0 || c.TaskRepeats > maxRepeats, "task-repeat", fmt.Sprintf("%d is out of range", c.TaskRepeats), fmt.Sprintf("use 1 to %d", maxRepeats))
+	refuse(c.TaskPods < 0 || c.TaskPods > MaxPods, "task-pods", fmt.Sprintf("%d is out of range", c.TaskPods), fmt.Sprintf("use 1 to %d", MaxPods))
 	for _, a := range slices.Concat(c.Arrivals, c.SweepArrivals, c.CeilingArrivals) {
 		refuse(a != Boundary && a != Evenly, "arrival", fmt.Sprintf("%q is not an arrival pattern", a), "use boundary, spread or both")
 	}

@@ -178,6 +178,7 @@ func TestComparisonRefuses(t *testing.T) {
 		"repeat: 0 is out of range":                        func(c *Comparison) { c.Repeats = 0 },
 		"sweep-repeat: 101 is out of range":                func(c *Comparison) { c.Others = 101 },
 		"task-repeat: 101 is out of range":                 func(c *Comparison) { c.TaskRepeats = 101 },
+		"task-pods: 65 is out of range; use 1 to 64":       func(c *Comparison) { c.TaskPods = 65 },
 		`arrival: "often" is not an arrival pattern`:       func(c *Comparison) { c.Arrivals = []Arrival{"often"} },
 		"pods: pods: 65 is out of range; use 1 to 64":      func(c *Comparison) { c.Pods = []int{65} },
 		"handler-time: handler-time: 2s is not shorter":    func(c *Comparison) { c.Handlers = []time.Duration{2 * time.Second} },

@@ -27,7 +27,10 @@ const (
 // Servers returns the names of the servers that the benchmark can start. To start one, use the
 // address "start:NAME". The Redis variants differ in their persistence settings, and "etcd:3" is a
 // cluster with three members.
-func Servers() []string { return []string{"redis", "redis-aof", "redis-always", "etcd", etcdCluster} }
+func Servers() []string { return append(PeerServers(), "etcd", etcdCluster) }
+
+// PeerServers returns the names among [Servers] on which another scheduler for Redis can run.
+func PeerServers() []string { return []string{"redis", "redis-aof", "redis-always"} }
 
 // serverScheme returns the URL scheme for a name that Servers lists.
 func serverScheme(kind string) string {

@@ -170,17 +170,24 @@ func (w Workload) Rate() float64 {
 	return float64(w.Jobs) / w.EverySeconds
 }
 
+func (w Workload) pods() string {
+	if w.Pods == 1 {
+		return "1 pod"
+	}
+	return fmt.Sprintf("%d pods", w.Pods)
+}
+
 // String returns a one-line description of the workload.
 func (w Workload) String() string {
 	if w.TaskLoad != "" {
-		text := fmt.Sprintf("%s, %d pods, %d tasks", w.TaskLoad, w.Pods, w.Tasks)
+		text := fmt.Sprintf("%s, %s, %d tasks", w.TaskLoad, w.pods(), w.Tasks)
 		if w.WindowSeconds > 0 {
 			text += ", measured for " + secs(w.WindowSeconds)
 		}
 		return text
 	}
 	if w.Tasks > 0 {
-		return fmt.Sprintf("%d pods, %d tasks for each throughput, delay measured at %.0f tasks per second for %s after %s of warm-up", w.Pods, w.Tasks, w.Rate(), secs(w.WindowSeconds), secs(w.WarmupSeconds))
+		return fmt.Sprintf("%s, %d tasks for each throughput, delay measured at %.0f tasks per second for %s after %s of warm-up", w.pods(), w.Tasks, w.Rate(), secs(w.WindowSeconds), secs(w.WarmupSeconds))
 	}
 	where := "all firing together"
 	if w.Spread {
@@ -190,7 +197,7 @@ func (w Workload) String() string {
 	if w.Daily {
 		jobs = "different daily jobs"
 	}
-	text := fmt.Sprintf("%d pods, %d %s every %s, %s, measured for %s after %s of warm-up", w.Pods, w.Jobs, jobs, secs(w.EverySeconds), where, secs(w.WindowSeconds), secs(w.WarmupSeconds))
+	text := fmt.Sprintf("%s, %d %s every %s, %s, measured for %s after %s of warm-up", w.pods(), w.Jobs, jobs, secs(w.EverySeconds), where, secs(w.WindowSeconds), secs(w.WarmupSeconds))
 	if w.HandlerSeconds > 0 {
 		text += ", handlers take " + secs(w.HandlerSeconds)
 	}

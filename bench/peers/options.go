@@ -135,7 +135,7 @@ func choose(names string) ([]peer, error) {
 			return nil, fmt.Errorf("peer: %q is not known; use %s", name, strings.Join(peerNames(), ", "))
 		}
 		p := all[i]
-		if hasServer && (p.store != redis || !strings.HasPrefix(server, string(redis)) || !slices.Contains(bench.Servers(), server)) {
+		if hasServer && (p.store != redis || !slices.Contains(bench.PeerServers(), server)) {
 			return nil, fmt.Errorf("peer: %s cannot run on %q; use redis, redis-aof or redis-always, and only for a scheduler on Redis", name, server)
 		}
 		p.server = server

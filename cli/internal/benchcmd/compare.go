@@ -5,6 +5,7 @@ import (
 	"math"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +55,7 @@ Benchmarks that were skipped because of --within do not count as failures.
 func compareFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "backends", Usage: "comma-separated `LIST` of backends to compare; by default, all available backends are compared. Each entry is \"memory\", \"raft:1\", \"raft:3\" or a URL. To name a URL in the report, write \"NAME=URL\". The entries \"redis\", \"redis-aof\", \"redis-always\", \"etcd\" and \"etcd:3\" are also valid if --start is set"},
-		&cli.StringFlag{Name: "peers", Usage: "comma-separated `LIST` of other schedulers to measure, such as \"gocron,asynq,river,go-quartz\". Their Redis has no persistence, unless an entry names another server, as in \"asynq@redis-always\". The belfry-peers program must be in PATH, or BELFRY_PEERS must be set to its path"},
+		&cli.StringFlag{Name: "peers", Usage: "comma-separated `LIST` of other schedulers to measure, such as \"gocron,asynq,river,go-quartz\". Their Redis has no persistence, unless an entry names \"redis-aof\" or \"redis-always\", as in \"asynq@redis-always\". The belfry-peers program must be in PATH, or BELFRY_PEERS must be set to its path"},
 		&cli.StringFlag{Name: "against", Usage: "compare this build of belfry with another build; `PROGRAM` is the path of the other binary"},
 		&cli.BoolFlag{Name: "start", Usage: "start local Redis and etcd servers for the comparison. If the server binaries are not in PATH, set BELFRY_REDIS_SERVER and BELFRY_ETCD to their locations"},
 		&cli.StringFlag{Name: "arrival", Value: "both", Usage: "`PATTERN` of the fire times: \"boundary\" (all jobs fire at the same instant), \"spread\" (fire times are evenly spaced) or \"both\""},
@@ -75,7 +76,7 @@ func compareFlags() []cli.Flag {
 		&cli.IntFlag{Name: "tasks", Usage: "also benchmark one-off tasks, using this `NUMBER` of tasks for each throughput measurement (up to 1000000)"},
 		&cli.IntFlag{Name: "task-repeat", Usage: "`NUMBER` of times to run the benchmark of --tasks on each system. The default is the value of --sweep-repeat"},
 		&cli.StringFlag{Name: "task-workloads", Usage: "comma-separated `LIST` of task workloads to run on Redis, etcd and Raft: \"mixed\" (see --tasks), \"submit\", \"drain\", \"enqueue\", \"batch\", \"size\", \"expiry\", \"overload\", \"wait-small\", \"wait-usual\", \"busy-plain\", \"busy-tenants\", \"busy-limit\", \"busy-ordered\", \"group-reads\" (Redis only), \"network\", \"cost-4\", \"cost-40\" or \"cost-120\". The last eleven set their own pods, concurrency and duration. To set the number of tasks, write \"NAME=NUMBER\""},
-		&cli.IntFlag{Name: "task-pods", Usage: "`NUMBER` of pods for the --task-workloads from \"submit\" to \"overload\". The default is the first value of --pods"},
+		&cli.IntFlag{Name: "task-pods", Usage: "`NUMBER` of pods for the --task-workloads \"submit\", \"drain\", \"enqueue\", \"batch\", \"size\", \"expiry\" and \"overload\". The default is the first value of --pods"},
 		&cli.DurationFlag{Name: "task-timeout", Value: 3 * time.Minute, Usage: "maximum `DURATION` for which each of --task-workloads submits tasks or waits for them to run. A workload that reaches this limit reports partial results"},
 		&cli.BoolFlag{Name: "find-ceiling", Usage: "search for the maximum throughput of each backend"},
 		&cli.StringFlag{Name: "ceiling-arrival", Usage: "`PATTERN` of the fire times for --find-ceiling: \"boundary\", \"spread\" or \"both\". The default is the value of --arrival"},
@@ -249,6 +250,11 @@ const peersProgram = "belfry-peers"
 func peerSystems(env *cmdutil.Env, names []string) ([]bench.Entrant, error) {
 	if len(names) == 0 {
 		return nil, nil
+	}
+	for _, name := range names {
+		if _, server, ok := strings.Cut(name, "@"); ok && !slices.Contains(bench.PeerServers(), server) {
+			return nil, cmdutil.Usagef("--peers: %q names an unknown server; use one of %s", name, strings.Join(bench.PeerServers(), ", "))
+		}
 	}
 	path, overridden := benchPrograms(env)[peersProgram]
 	if !overridden {
