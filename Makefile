@@ -304,7 +304,7 @@ BENCH_WORKLOADS ?= $(if $(findstring ://,$(BENCH_BACKENDS))$(filter memory,$(BEN
 .PHONY: bench
 bench: COMPARE_FLAGS ?= --daily --arrival boundary --for 3s --jobs 25000 --limits 0s --find-ceiling \
 	--task-workloads "$(BENCH_WORKLOADS)" --task-pods 1 --task-repeat 3 --brief
-bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a report and a chart to bin/bench; takes 27 minutes
+bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a report and a chart to bin/bench; takes 30 minutes
 	@$(MAKE) --no-print-directory bench-tools; \
 	$(if $(findstring river,$(BENCH_PEERS)),./setup.sh --only postgresql;) \
 	limit=$(or $(BENCH_SECONDS),0); setup=$$((SECONDS < limit / 3 ? SECONDS : limit / 3)); \
