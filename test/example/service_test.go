@@ -93,7 +93,7 @@ func startService(t *testing.T, bin string, env ...string) *service {
 }
 
 // build copies the example and the extra files into a new module, and returns the path of its binary.
-// The build uses only the module cache.
+// The go command downloads the modules that its cache lacks, and checks them against belfry's go.sum.
 func build(t *testing.T, extra ...string) string {
 	t.Helper()
 	checkout, err := filepath.Abs("../..")
@@ -104,7 +104,7 @@ func build(t *testing.T, extra ...string) string {
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join(checkout, "examples", "service"))); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range extra {
+	for _, name := range append([]string{filepath.Join(checkout, "go.sum")}, extra...) {
 		text, err := os.ReadFile(name)
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, filepath.Base(name)), text, 0o600)
@@ -120,7 +120,7 @@ func build(t *testing.T, extra ...string) string {
 		{"build", "-mod=mod", "-o", "service", "."},
 	} {
 		cmd := exec.CommandContext(t.Context(), "go", args...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOPROXY=off", "GOSUMDB=off", "GOWORK=off")
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOSUMDB=off", "GOWORK=off")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", cmd, err, out)
 		}
