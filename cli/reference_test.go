@@ -76,9 +76,17 @@ func writeCommands(out *strings.Builder, heading, parent string, commands []*cli
 	}
 }
 
-// writeCommandList writes a link to the section of each visible command.
+// writeCommandList writes a link to the section of each visible command, under its category.
 func writeCommandList(out *strings.Builder, parent string, commands []*cli.Command) {
+	previous := ""
 	for _, c := range commands {
+		if c.Category != previous {
+			if previous != "" {
+				out.WriteString("\n")
+			}
+			fmt.Fprintf(out, "%s:\n\n", c.Category)
+			previous = c.Category
+		}
 		if name := parent + " " + c.Name; !c.Hidden {
 			fmt.Fprintf(out, "- [`%s`](#%s): %s\n", name, strings.ReplaceAll(name, " ", "-"), sentence(c.Usage))
 		}

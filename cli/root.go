@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"slices"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/adoptcmd"
@@ -35,49 +37,15 @@ import (
 
 func newApp(env *cmdutil.Env) *cli.App {
 	app := &cli.App{
-		Name:        "belfry",
-		Usage:       "a distributed job scheduler",
-		UsageText:   "belfry COMMAND [flags] [arguments]",
-		Description: rootHelp,
-		HideVersion: true,
-		Reader:      env.Stdin,
-		Writer:      env.Stdout,
-		ErrWriter:   env.Stderr,
-		Commands: []*cli.Command{
-			democmd.New(env),
-			podcmd.New(env),
-			servecmd.New(env),
-			jobcmd.New(env),
-			taskcmd.New(env),
-			queuescmd.New(env),
-			groupscmd.New(env),
-			runscmd.New(env),
-			runscmd.NewWhy(env),
-			podscmd.New(env),
-			lockscmd.New(env),
-			doctorcmd.New(env),
-			auditcmd.New(env),
-			archivecmd.New(env),
-			maintenancecmd.New(env),
-			tokencmd.New(env),
-			upgradecmd.New(env),
-			adoptcmd.New(env),
-			transfercmd.NewBackup(env),
-			transfercmd.NewRestore(env),
-			transfercmd.NewMigrate(env),
-			notifycmd.New(env),
-			calendarcmd.New(env),
-			raftcmd.New(env),
-			analyzecmd.New(env),
-			benchcmd.New(env),
-			nextcmd.New(env),
-			importcmd.New(env),
-			healthcmd.New(env),
-			completionCommand(env),
-			manCommand(env),
-			versionCommand(env),
-			benchcmd.NewHost(env),
-		},
+		Name:                      "belfry",
+		Usage:                     "a distributed job scheduler",
+		UsageText:                 "belfry COMMAND [flags] [arguments]",
+		Description:               rootHelp,
+		HideVersion:               true,
+		Reader:                    env.Stdin,
+		Writer:                    env.Stdout,
+		ErrWriter:                 env.Stderr,
+		Commands:                  rootCommands(env),
 		HideHelpCommand:           true,
 		DisableSliceFlagSeparator: true,
 		CustomAppHelpTemplate:     cmdline.HelpTemplate,
@@ -86,6 +54,68 @@ func newApp(env *cmdutil.Env) *cli.App {
 	cmdline.ConfigureCommands(app.Commands)
 	markReadOnly("", app.Commands)
 	return app
+}
+
+// rootCommands returns the commands in the order of the help: grouped by purpose, with the everyday
+// ones first.
+func rootCommands(env *cmdutil.Env) []*cli.Command {
+	return slices.Concat(
+		category("Run belfry",
+			podcmd.New(env),
+			servecmd.New(env),
+			democmd.New(env),
+		),
+		category("Manage jobs and tasks",
+			jobcmd.New(env),
+			taskcmd.New(env),
+			nextcmd.New(env),
+			calendarcmd.New(env),
+			importcmd.New(env),
+		),
+		category("See what is happening",
+			runscmd.New(env),
+			runscmd.NewWhy(env),
+			doctorcmd.New(env),
+			queuescmd.New(env),
+			groupscmd.New(env),
+			podscmd.New(env),
+			lockscmd.New(env),
+			auditcmd.New(env),
+		),
+		category("Administer the cluster",
+			maintenancecmd.New(env),
+			notifycmd.New(env),
+			tokencmd.New(env),
+			archivecmd.New(env),
+			raftcmd.New(env),
+			upgradecmd.New(env),
+		),
+		category("Back up and recover",
+			transfercmd.NewBackup(env),
+			transfercmd.NewRestore(env),
+			transfercmd.NewMigrate(env),
+			adoptcmd.New(env),
+		),
+		category("Test and measure",
+			benchcmd.New(env),
+			analyzecmd.New(env),
+			healthcmd.New(env),
+			benchcmd.NewHost(env),
+		),
+		category("Other commands",
+			completionCommand(env),
+			manCommand(env),
+			versionCommand(env),
+		),
+	)
+}
+
+// category puts commands under a heading in the help.
+func category(heading string, commands ...*cli.Command) []*cli.Command {
+	for _, c := range commands {
+		c.Category = heading
+	}
+	return commands
 }
 
 const rootHelp = `Pods are scheduler instances that share a backend. Exactly one pod claims each scheduled run. If a
@@ -104,4 +134,7 @@ Exit codes:
   1    the operation failed, the backend rejected it, or a check found violations
   2    the command line or an input is invalid
   3    the backend was unreachable or timed out
+  4    a run that the command waited for did not succeed
+  5    a run that the command waited for outlasted --for
+  70   a Raft member stopped because its disk failed or its log has an unknown format
   130  interrupted by a signal`

@@ -14,15 +14,16 @@ import (
 )
 
 // HelpTemplate prints descriptions verbatim. The default template of urfave/cli would indent and
-// wrap the examples.
+// wrap the examples. It also keeps the commands in their order, with a heading wherever the category
+// changes, whereas the default template sorts the categories by name.
 const HelpTemplate = `{{.HelpName}}{{if .Usage}} - {{.Usage}}{{end}}
 
 Usage: {{if .UsageText}}{{.UsageText}}{{else}}{{.HelpName}} {{if .VisibleCommands}}COMMAND {{end}}[flags]{{if .ArgsUsage}} {{.ArgsUsage}}{{end}}{{end}}
 {{if .Description}}
 {{.Description}}
-{{end}}{{if .VisibleCommands}}
-Commands:{{range .VisibleCommands}}
-  {{.Name}}{{"\t"}}{{.Usage}}{{end}}
+{{end}}{{$previous := ""}}{{range .VisibleCommands}}{{$heading := or .Category "Commands"}}{{if ne $heading $previous}}
+{{$heading}}:
+{{end}}{{$previous = $heading}}  {{.Name}}{{"\t"}}{{.Usage}}
 {{end}}`
 
 // ConfigureCommands sets the help template, the usage error handler and the argument count check on
