@@ -29,7 +29,7 @@ func openapi() object {
 		responses["default"] = refused
 		o := object{"summary": r.summary, "operationId": r.name(), "responses": responses}
 		if !r.public {
-			o["description"] = "Needs the " + r.operation.Role().String() + " role."
+			o["description"] = r.description()
 		}
 		if p := r.parameters(); len(p) > 0 {
 			o["parameters"] = p
@@ -51,9 +51,7 @@ func openapi() object {
 		"openapi": "3.1.0",
 		"info": object{
 			"title": "belfry", "version": "1", "license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"},
-			"description": "Send any GET request with Accept: text/event-stream to receive updates as server-sent events. " +
-				"A state event contains the full response. A change event contains only the top-level members that changed. " +
-				"With more than 10,000 jobs, a response that is incomplete or has older counts has the member census. Its counted member gives the time of the counts.",
+			"description": overallNotes,
 		},
 		"servers": []object{{"url": "."}}, "paths": paths,
 		"components": object{"schemas": s, "securitySchemes": object{"token": object{"type": "http", "scheme": "bearer"}}},
@@ -63,6 +61,11 @@ func openapi() object {
 
 func described(text, media string, schema object) object {
 	return object{"description": text, "content": object{media: object{"schema": schema}}}
+}
+
+// description returns the route's role and its notes, as Markdown.
+func (r *route) description() string {
+	return strings.TrimSpace("Needs the " + r.operation.Role().String() + " role.\n" + routeNotes[r.method+" "+r.path])
 }
 
 // name returns the route's operationId, such as get-jobs-id, for generated clients.
