@@ -27,4 +27,25 @@
 // oldest data until 90% of the limit is left, and above 105% each upload waits up to ten seconds for
 // it. Expiry by age is late by up to 1/45 of the limit, but by two hours to two days. One S3 request
 // deletes up to 1,000 objects. If the server lacks that request, 32 single deletions run at a time.
+//
+// In a versioned bucket, an expiry also deletes the versions of what it has deleted. Versions under Object
+// Lock stay until an expiry after their retention period, and do not count towards the size limit. Logs and
+// history can each claim half of the size, so a large log cannot erase the history.
+//
+// Pods report their progress once a minute, so the warning about the outcomes that a killed pod may have lost
+// covers up to 75 seconds around its end, for all jobs.
+//
+// # Use in a program
+//
+// The built-in handlers mask secrets, but the output of your own handlers is archived as written. For the
+// dashboard, set web.Options.Archive to the result of [NewFinder]. A pod needs these calls:
+//
+//	a, err := archive.Open("/var/lib/myapp/archive", nil)
+//	w := archive.NewWriter(a, nil)
+//	w.Attach(&opts) // opts is a core.Options
+//	s, err := core.New(store, &opts)
+//	s.ArchiveAudit(w.KeepAudit)
+//	w.Start(ctx, s, store)
+//	err = s.Run(ctx)
+//	err = w.Close(shutdownCtx)
 package archive

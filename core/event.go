@@ -13,6 +13,13 @@ import (
 
 // An Event describes something that a [Scheduler] did or observed. Fields that do not apply to the
 // event's Kind are zero.
+//
+// Events go to the Scheduler that recorded the outcome, so set [Options.OnEvent] in producers too. Without
+// [Scheduler.Run], the call that ends a task delivers its event itself. Events are not stored, so a crash can
+// lose them, and a restore or migration emits none.
+//
+// A handler that returns ctx.Err() after a timeout makes Err match [context.Canceled] as well, so test for
+// [ErrTimeout] first.
 type Event struct {
 	Kind    EventKind
 	Time    time.Time // time of the event according to the backend's clock
@@ -293,6 +300,10 @@ func (e *Event) attrs() []slog.Attr {
 //
 // If a job or the tasks of a handler fail more than ten times in a minute, Log writes the further
 // failures at debug level only. The pod reports them once a minute in an [EventRepeated].
+//
+// Full logging resumes after a minute with at most ten failures. A pod summarizes up to 1,000 jobs and task
+// handlers. Further handlers share one summary, and further jobs are logged in full. The cancellations and
+// skips of [Event.ByRequest] are logged at debug level.
 func (e Event) Log(log *slog.Logger) {
 	ctx := context.Background() //nolint:forbidigo // an event outlives the call that caused it
 	if l := e.level(); log.Enabled(ctx, l) {

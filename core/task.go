@@ -24,7 +24,8 @@ import (
 // never expires while it waits, however long the pods are down.
 //
 // A task is stored as a one-off job whose ID is given by [TaskID]. Methods that take a job ID, such
-// as [Scheduler.Job], therefore accept tasks too.
+// as [Scheduler.Job], therefore accept tasks too. The exceptions are [Scheduler.RunNow],
+// [Scheduler.Backfill] and [Scheduler.Skip], which would make the task run twice or never.
 type Task struct {
 	// ID makes Enqueue idempotent. While a task with the same Handler and ID is stored, Enqueue
 	// does not store another one. A finished task stays stored for its Retention. If ID is empty,

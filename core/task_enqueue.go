@@ -31,6 +31,10 @@ type Enqueued struct {
 // An invalid task causes a [*FieldError]. If the error is [ErrUncertain], the task may have been
 // stored. You can safely repeat the call if the task has an ID, has no [Task.Debounce], and is
 // still within its retention.
+//
+// If the store's response is lost, Enqueue tries to confirm a new task for five minutes, or for half of the
+// task's retention if that is shorter. For a debounced task, the limit is 30 seconds. A write that replaces a
+// stored task is resent until ctx ends.
 func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 	if s.opts.OnEnqueue == nil {
 		return s.enqueue(ctx, &task, nil)

@@ -31,6 +31,8 @@ const (
 //
 // A handler that calls WaitTask keeps its worker, which the awaited task may need. Use
 // [JobStatus.Done] and [Snooze] there instead.
+//
+// If a waiting task has passed its deadline, WaitTask records that outcome at once, even during a hold.
 func (s *Scheduler) WaitTask(ctx context.Context, id string) (Outcome, error) {
 	fail := func(err error) (Outcome, error) { return Outcome{}, fmt.Errorf("wait for task %q: %w", id, err) }
 	w := taskWait{scheduler: s, id: id}

@@ -20,4 +20,17 @@
 // file order, numbers as written, and strings escaped as by encoding/json. As a result, importing
 // the same file again, or importing an exported file, changes nothing. Write a payload that is not
 // JSON, or whose exact bytes matter, as {"$base64": "..."}.
+//
+// # Limits
+//
+// A file can be in UTF-8 or UTF-16, and YAML can have several documents. These limits apply to a whole file,
+// or to each part of a streamed one:
+//
+//   - One job in a streamed file, or the text before or after the list of jobs, has at most 8 MiB.
+//   - A file that is parsed in memory has at most 256 MiB after YAML aliases are expanded. Parsing it can
+//     take more than 1 GB.
+//   - There are at most 4,194,304 values, or 1,500,000 if they average less than 10 bytes.
+//   - One list or object has at most 250,000 entries, unless they average at least 32 bytes.
+//   - The nesting depth is at most 500, which leaves 497 levels for a payload in a jobs list. Write a deeper
+//     payload as {"$base64": "..."}.
 package jobfile

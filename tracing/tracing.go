@@ -6,6 +6,19 @@
 //		Middleware: []core.Middleware{tracing.Middleware(nil)},
 //		OnEnqueue:  tracing.OnEnqueue(nil),
 //	})
+//
+// # Spans
+//
+// The span of an attempt is named after the job, or after a task's handler. Its "belfry." attributes are job,
+// fire_time, trigger, attempt, cause, handler, queue, pod and outcome. The span of an enqueue is named "send
+// QUEUE", or "send" for several queues, and has the attributes handler, duplicates and failures.
+//
+// A task carries the context in the label "traceparent", or in "tracelink" if it starts a new trace. A
+// tracestate of more than 200 bytes is dropped, and runs carry no baggage. An embedded web.Handler passes a
+// request's context to its tasks only if OnEnqueue is set.
+//
+// A span's error text is cut to 4 KiB, and bytes that are not UTF-8 become U+FFFD, because either could make
+// the export of a whole batch fail.
 package tracing
 
 import (

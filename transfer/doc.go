@@ -1,5 +1,5 @@
 // Package transfer backs up and restores a belfry store, and moves jobs between two stores while
 // they keep running. It works with any [core.Store].
 //
-// docs/operations/backup-and-migration.md describes the procedures, the guarantees and the file format.
+// docs/operations/backup-and-migration.md describes the procedures, and format.go the file format.
 package transfer

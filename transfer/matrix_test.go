@@ -16,10 +16,10 @@ import (
 	"github.com/belfry-io/belfry/transfer"
 )
 
-// The manual has one table of what each operation does to each kind of record and of waiting work.
+// The design note has one table of what each operation does to each kind of record and of waiting work.
 // The tests in the matrix files are generated from that table.
 const (
-	matrixPage    = "../docs/operations/backup-and-migration.md"
+	matrixPage    = "../core/internal/migrate/DESIGN.md"
 	matrixHeading = "## What each operation keeps"
 )
 

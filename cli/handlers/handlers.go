@@ -9,6 +9,42 @@
 // An invalid payload fails the run immediately, without retries. The error names the invalid field.
 // As an exception, a task is retried if its payload has an unknown field or a value of the wrong
 // type, because a pod with a newer version may accept it.
+//
+// # Secrets
+//
+// A secret from a file loses its trailing newline. A secret in a URL is not escaped, because it can be a
+// whole URL or a whole query. The run fails without a request if a secret would change the URL's structure,
+// as a "/" in a password does.
+//
+// These values are masked, also in their JSON, URL, HTML, base64 and hexadecimal encodings, and also if
+// escape sequences split them:
+//
+//   - the job's secrets
+//   - each line of a secret, and each variable that matches [Secrets.Allow], if it has at least 4 bytes
+//   - the password and query of a secret URL, and for HTTP also its host and path
+//
+// Other transformations, and an encoding that is split across lines, are not masked. If cursor movement
+// assembles a secret, only the downloaded log has its separate pieces.
+//
+// After a redirect, another origin receives only the job's headers Accept, Accept-Encoding, Accept-Language,
+// Content-Type and User-Agent, and only if they contain no secret. An upgrade to HTTPS on the default ports
+// counts as the same origin. No Referer is added.
+//
+// # Parameters
+//
+// A value arrives unchanged, and a reference to a secret in it is never replaced. In a JSON body, integers
+// and booleans have no quotes, and an empty integer is null.
+//
+// [Check] rejects these uses of a parameter, and the runs of a stored job that has one fail before they start
+// a program. It follows up to 10 launchers such as sudo, and up to 3 nested shells.
+//
+//   - A reference that is only a part of an argument, or is in a field that takes none.
+//   - Unrestricted text for a shell's -c, or for a tool such as ssh, also behind a launcher.
+//   - Any text for a tool such as curl, psql or docker.
+//   - A launcher whose last option could take the program as its argument, unless "--" follows that option.
+//   - A script with eval, with unrestricted text outside double quotes, or with text in arithmetic or as a
+//     variable's name.
+//   - An unquoted for list with text, unless its pattern admits only items that do not start with "-".
 package handlers
 
 import (

@@ -1,5 +1,5 @@
-// Embed shows how to run a job inside your own program, using the in-memory store. Press Ctrl-C to
-// stop it gracefully.
+// Embed shows how to run a recurring job and a task inside your own program, using the in-memory
+// store. Press Ctrl-C to stop it gracefully.
 package main
 
 import (
@@ -13,6 +13,29 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
+const greet core.Kind[string] = "greet" // a handler's name and its payload type
+
+func run(ctx context.Context) error {
+	s, err := core.New(memory.New(), nil) // replace the store to share the work between processes
+	if err != nil {
+		return err
+	}
+	greet.Handle(s, func(ctx context.Context, run core.Run, name string) error {
+		run.Logger().InfoContext(ctx, "hello", "name", name)
+		return nil
+	})
+
+	job := greet.Job("hello", "world") // a recurring job
+	job.Schedule = core.Every(5 * time.Second)
+	if err := s.Put(ctx, job); err != nil {
+		return err
+	}
+	if _, err := greet.Enqueue(ctx, s, "Ann", core.Task{}); err != nil { // a task, which runs once
+		return err
+	}
+	return s.Run(ctx) // blocks until Ctrl-C
+}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := run(ctx)
@@ -20,20 +43,4 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-}
-
-func run(ctx context.Context) error {
-	s, err := core.New(memory.New(), nil)
-	if err != nil {
-		return err
-	}
-	s.Handle("hello", func(ctx context.Context, run core.Run) error {
-		run.Logger().InfoContext(ctx, "hello")
-		return nil
-	})
-	err = s.Put(ctx, core.Job{ID: "hello", Schedule: core.Every(5 * time.Second)})
-	if err != nil {
-		return err
-	}
-	return s.Run(ctx)
 }

@@ -2,13 +2,19 @@ package main
 
 import (
 	"context"
+	"log"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-func TestRunEndsWithItsContext(t *testing.T) {
+func TestJobRepeatsAndTaskRunsOnce(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged) // the destination of slog's default logger
+
 	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second)
 		defer cancel()
@@ -16,4 +22,10 @@ func TestRunEndsWithItsContext(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+
+	for name, want := range map[string]int{"world": 2, "Ann": 1} {
+		if got := strings.Count(logged.String(), "name="+name); got != want {
+			t.Errorf("%s was greeted %d times, want %d:\n%s", name, got, want, logged.String())
+		}
+	}
 }

@@ -1,6 +1,16 @@
 // Package daysoff reads excluded dates, which are days on which a job does not fire. It accepts
 // iCalendar (.ics) files as exported by calendar programs and holiday sites, CSV tables and plain
 // lists of dates.
+//
+// In a table without a header, two dates and a name form a range, whereas three or more dates are separate
+// days. A row has at most 64 KiB.
+//
+// In an iCalendar file, UTC times are converted to the zone in the options, or else to X-WR-TIMEZONE. Dates
+// before last year are ignored. Among events with one UID, the highest SEQUENCE wins. A file has at most
+// 1,000 recurring events, with up to 2,000 bytes for each rule.
+//
+// Up to 100 filters search all cells of a row, or an event's name, description, categories, location and
+// comment. They ignore case.
 package daysoff
 
 import (

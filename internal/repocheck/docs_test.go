@@ -10,19 +10,19 @@ import (
 	"testing"
 )
 
-// TestDocsQuoteExamples checks that each Go code block in the README and the guides appears word for
-// word in an example that CI compiles.
+// TestDocsQuoteExamples checks that each Go code block in the manual appears word for word, apart
+// from its indentation, in an example that CI compiles.
 func TestDocsQuoteExamples(t *testing.T) {
 	t.Parallel()
 	var examples []string
 	for _, name := range glob(t, "examples/*/*.go", "*/example*_test.go", "backend/*/example*_test.go") {
-		examples = append(examples, read(t, name))
+		examples = append(examples, unindent(read(t, name)))
 	}
 	blocks := 0
-	for _, page := range glob(t, "README.md", "docs/start/*.md", "docs/guides/*.md") {
+	for _, page := range glob(t, "README.md", "docs/start/*.md", "docs/guides/*.md", "docs/operations/*.md") {
 		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, page), -1) {
 			blocks++
-			if !slices.ContainsFunc(examples, func(code string) bool { return strings.Contains(code, block[1]) }) {
+			if !slices.ContainsFunc(examples, func(code string) bool { return strings.Contains(code, unindent(block[1])) }) {
 				t.Errorf("no example contains this code from %s:\n%s", page, block[1])
 			}
 		}
@@ -31,6 +31,8 @@ func TestDocsQuoteExamples(t *testing.T) {
 		t.Errorf("found only %d Go code blocks", blocks)
 	}
 }
+
+func unindent(code string) string { return regexp.MustCompile(`(?m)^\t+`).ReplaceAllString(code, "") }
 
 // TestLinksResolve checks that every relative link points to an existing file and heading.
 func TestLinksResolve(t *testing.T) {

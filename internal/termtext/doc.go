@@ -14,4 +14,8 @@
 //   - The cursor goes up at most 200 lines, and not past a line of more than 512 characters.
 //   - A move forward or to another line stops in column 201.
 //   - An escape sequence ends after 4 KiB, and the rest is shown as text.
+//
+// The supported attributes are 16, 256 and true colors, bold, dim, italic, underline, inverse and
+// strikethrough. An unterminated escape sequence ends with its line. Bell, shift in and shift out are
+// removed, other control characters appear as "?", and invalid UTF-8 appears as U+FFFD.
 package termtext

@@ -54,6 +54,14 @@ type jobSpec struct {
 // CronJob converts Kubernetes CronJob manifests to jobs. The input is YAML or JSON, and can contain
 // several documents and lists such as the output of kubectl get. Manifests of other kinds are
 // skipped and listed in a remark.
+//
+// concurrencyPolicy becomes the overlap policy, startingDeadlineSeconds becomes misfire.until, backoffLimit
+// becomes retry.max, suspend becomes a pause, and the namespace becomes a label. activeDeadlineSeconds
+// becomes the timeout of each attempt. A CronJob that relies on its image's entrypoint is not converted.
+//
+// These settings are dropped without a comment: status, labels, annotations outside the pod template,
+// server-generated metadata and defaults, history limits, ttlSecondsAfterFinished, restartPolicy, and the
+// settings for image pulls and termination messages.
 func CronJob(r io.Reader, opts Options) (*Result, error) {
 	data, err := textfile.ReadAll(r, MaxLength)
 	if err != nil {

@@ -13,6 +13,15 @@ import (
 type Unit struct{ Name, Text string }
 
 // Timers converts systemd timers, and the services that they start, to jobs.
+//
+// Each OnCalendar line becomes a job, unless [Options.Union] combines them. That option also converts a line
+// with a four-digit year and up to 16 times. OnUnitActiveSec becomes a fixed interval, and OnUnitInactiveSec
+// an interval after completion, which is always a separate job. Only the shortest of several intervals is
+// converted, and a timer that counts only from boot is not.
+//
+// Persistent becomes the misfire policy, and RandomizedDelaySec the jitter. RuntimeMaxSec, or TimeoutStartSec
+// for a oneshot service, becomes the timeout. Restart is not converted. Settings that do not affect the job,
+// such as Description and AccuracySec, get no comment.
 func Timers(files []Unit, opts Options) (*Result, error) {
 	units := newUnitSet(files)
 	var result Result

@@ -3,6 +3,11 @@
 // corrections for invalid expressions.
 //
 // See docs/guides/schedules.md for the syntax and rules.
+//
+// Vixie and Debian cron treat daylight saving time differently in two ways. They also follow the local clock
+// if the minute starts with "*", and they treat a change of three hours or more as a clock correction,
+// whereas the rules here apply to changes of any size. Pods with different time zone databases may disagree
+// about the next fire time, but each fire time is still claimed only once.
 package cron
 
 import (
