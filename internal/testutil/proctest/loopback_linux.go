@@ -16,7 +16,7 @@ const loopbackOnly = "PROCTEST_LOOPBACK_ONLY"
 // so that changes to the machine's interfaces do not reach the tests. Call it at the start of TestMain.
 // Without root privileges, it returns nil and the process stays in the machine's network.
 func IsolateNetwork() error {
-	if os.Getenv(loopbackOnly) != "" {
+	if NetworkIsIsolated() {
 		return nil
 	}
 	self, err := os.Executable()
@@ -37,6 +37,9 @@ func IsolateNetwork() error {
 	}
 	return fmt.Errorf("restart %s: %w", self, unix.Exec(self, os.Args, append(os.Environ(), loopbackOnly+"=1")))
 }
+
+// NetworkIsIsolated reports whether [IsolateNetwork] has given the process its own network.
+func NetworkIsIsolated() bool { return os.Getenv(loopbackOnly) != "" }
 
 // enableLoopback brings up the loopback interface, which is down in a new namespace.
 func enableLoopback() error {
