@@ -28,6 +28,8 @@
 // it. Expiry by age is late by up to 1/45 of the limit, but by two hours to two days. One S3 request
 // deletes up to 1,000 objects. If the server lacks that request, 32 single deletions run at a time.
 //
+// Deletion on Google Cloud Storage, which lacks that request, was tested only against a mock.
+//
 // In a versioned bucket, an expiry also deletes the versions of what it has deleted. Versions under Object
 // Lock stay until an expiry after their retention period, and do not count towards the size limit. Logs and
 // history can each claim half of the size, so a large log cannot erase the history.

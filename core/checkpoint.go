@@ -27,6 +27,8 @@ const MaxCheckpoint = step.MaxCheckpoint // 1 KiB
 // it.
 //
 // For a Run that a test has constructed, SaveCheckpoint only validates the payload.
+//
+// The checkpoint and [Run.LastSuccess] are not exported to job files, and do not survive the job's deletion.
 func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
 	var c validate.Errors
 	c.Add(p.inner.Check())

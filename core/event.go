@@ -14,12 +14,9 @@ import (
 // An Event describes something that a [Scheduler] did or observed. Fields that do not apply to the
 // event's Kind are zero.
 //
-// Events go to the Scheduler that recorded the outcome, so set [Options.OnEvent] in producers too. Without
-// [Scheduler.Run], the call that ends a task delivers its event itself. Events are not stored, so a crash can
-// lose them, and a restore or migration emits none.
-//
-// A handler that returns ctx.Err() after a timeout makes Err match [context.Canceled] as well, so test for
-// [ErrTimeout] first.
+// Events go to the Scheduler that recorded the outcome. Calls such as [Scheduler.CancelTask] can end a task
+// without a pod, so set [Options.OnEvent] in producers too. Without [Scheduler.Run], such a call delivers its
+// event itself. Events are not stored, so a crash can lose them, and a restore or migration emits none.
 type Event struct {
 	Kind    EventKind
 	Time    time.Time // time of the event according to the backend's clock
@@ -39,6 +36,9 @@ type Event struct {
 	// the handler returned, so [errors.Is] and [errors.As] work. If no handler returned an error, it is
 	// [ErrTimeout], [ErrCancelled] or a description of the outcome. After a timeout, it always matches
 	// ErrTimeout and [context.DeadlineExceeded] too. See [EventKind] for the other kinds.
+	//
+	// A handler that returns ctx.Err() after a timeout makes it match [context.Canceled] as well, so test for
+	// ErrTimeout first.
 	Err error
 
 	// Waited is the part of the start delay (the Late field) that was caused by the job's own

@@ -80,6 +80,8 @@ type SyncResult struct {
 //
 // One-off jobs are treated as in [Scheduler.PutAll]. Sync never removes a task (see [Job.IsTask]).
 // If two sets declare the same ID, the job belongs to the set that was applied last.
+//
+// To move a job between sets, add it to the new set first, because a deleted job loses its history and pause.
 func (s *Scheduler) Sync(ctx context.Context, name string, jobs []Job, opts *SyncOptions) (SyncResult, error) {
 	d, err := s.newDeclaration(name, jobs, opts)
 	if err != nil {

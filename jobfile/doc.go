@@ -21,10 +21,12 @@
 // the same file again, or importing an exported file, changes nothing. Write a payload that is not
 // JSON, or whose exact bytes matter, as {"$base64": "..."}.
 //
-// # Limits
+// # Encodings and limits
 //
-// A file can be in UTF-8 or UTF-16, and YAML can have several documents. These limits apply to a whole file,
-// or to each part of a streamed one:
+// A file can be in UTF-8 or UTF-16, and YAML can have several documents.
+//
+// [OpenStream] streams a large file by parsing it in parts. These limits apply to each part, or to the whole
+// file if it is not streamed:
 //
 //   - One job in a streamed file, or the text before or after the list of jobs, has at most 8 MiB.
 //   - A file that is parsed in memory has at most 256 MiB after YAML aliases are expanded. Parsing it can

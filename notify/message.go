@@ -31,6 +31,8 @@ type Message struct {
 
 // A Notice reports a problem with one job, or the job's recovery. For a problem of tasks, a pod or the
 // store, Job is a name such as "mail~* (queue default)".
+//
+// A notice has no field for the values of parameters, which are often personal data.
 type Notice struct {
 	Job     string            `json:"job"`
 	Kind    string            `json:"kind"` // failing, unserved, overdue, unreadable, blocked, stuck, silent, degraded or recovered

@@ -37,6 +37,8 @@ type Options struct {
 	//
 	// The function cannot deny read access. To reject unauthenticated requests, use your own
 	// middleware.
+	//
+	// Every user who may write has the admin role. Use Identity for roles and scopes.
 	User func(*http.Request) (name string, write bool)
 
 	// Check is an optional function that reports problems with the store's settings. If the store

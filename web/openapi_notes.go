@@ -172,7 +172,7 @@ permitted maps each kind of change, such as run_job, to the scopes in which it i
 [{}] means everywhere.`,
 
 	"POST /tokens": `
-warnings reports a scope that may cover more than intended.`,
+warnings reports a scope that allows more or less than it seems to.`,
 
 	"GET /schedules/preview": `
 zone applies to cron expressions and times that have none.`,

@@ -26,6 +26,8 @@
 // Other transformations, and an encoding that is split across lines, are not masked. If cursor movement
 // assembles a secret, only the downloaded log has its separate pieces.
 //
+// # Redirects
+//
 // After a redirect, another origin receives only the job's headers Accept, Accept-Encoding, Accept-Language,
 // Content-Type and User-Agent, and only if they contain no secret. An upgrade to HTTPS on the default ports
 // counts as the same origin. No Referer is added.
@@ -35,10 +37,10 @@
 // A value arrives unchanged, and a reference to a secret in it is never replaced. In a JSON body, integers
 // and booleans have no quotes, and an empty integer is null.
 //
-// [Check] rejects these uses of a parameter, and the runs of a stored job that has one fail before they start
-// a program. It follows up to 10 launchers such as sudo, and up to 3 nested shells.
+// [Check] rejects the following uses of a parameter. If such a job is already stored, its runs fail before
+// they start a program. The check follows up to 10 launchers such as sudo, and up to 3 nested shells.
 //
-//   - A reference that is only a part of an argument, or is in a field that takes none.
+//   - A reference that is only a part of an argument, or is in a field that does not accept references.
 //   - Unrestricted text for a shell's -c, or for a tool such as ssh, also behind a launcher.
 //   - Any text for a tool such as curl, psql or docker.
 //   - A launcher whose last option could take the program as its argument, unless "--" follows that option.

@@ -211,7 +211,7 @@ const (
 	// level. Its notification is "degraded".
 	Upgrading Kind = "upgrade"
 
-	// Hold means that a queue or the fleet is on hold. That time counts only towards tasks-old. A held
+	// Hold means that a queue or the fleet is on hold. Time on hold counts only towards tasks-old. A held
 	// group is reported too. It is never severe.
 	Hold Kind = "hold"
 
