@@ -9,11 +9,11 @@ var table = []Section{
 	{"Basics", []Field{
 		{
 			Name: "id", Of: Jobs | Tasks, Label: "Name", Example: `"all"`, Needs: Nothing, RunWith: NotCopied,
-			Help:        "A unique {ID}, in which a slash groups jobs.",
+			Help:        "The job's unique {ID}. Use slashes to group jobs.",
 			Default:     required,
-			TaskHelp:    "An idempotency key, which is the {ID} of the task among the tasks of its handler.",
+			TaskHelp:    "The task's {ID}, which serves as an idempotency key among tasks with the same handler.",
 			TaskDefault: "a generated ID",
-			Details:     "It consists of letters and digits of any script, interior spaces and `._/:@+-|=#$%&!?*'()`.",
+			Details:     "An ID can contain Unicode letters and digits, interior spaces and `._/:@+-|=#$%&!?*'()`.",
 		},
 		{
 			Name: "schedule", Of: Jobs, Label: "Schedule", Example: `"cron 0 2 * * * Europe/Paris"`, Needs: Nothing, RunWith: NotCopied,
@@ -40,18 +40,18 @@ var table = []Section{
 	{"Description and parameters", []Field{
 		{
 			Name: "description", Of: Jobs, Label: "Description", Example: `"a\nb"`, Needs: Nothing, RunWith: NotCopied,
-			Help:      "Plain {text} that the job's dashboard page and its alerts show.",
+			Help:      "Plain {text} to show on the job's dashboard page and in its alerts.",
 			Default:   none,
 			Multiline: true,
 		},
 		{
 			Name: "runbook", Of: Jobs, Label: "Runbook", Example: `"https://example.com/"`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The http or https {URL} of instructions, which the job's dashboard page and its alerts link to.",
+			Help:    "The http or https {URL} of a runbook. The job's dashboard page and alerts link to it.",
 			Default: none,
 		},
 		{
 			Name: "params", Of: Jobs, Label: "Parameters", Example: `[{"name":"n"}]`, Needs: "params", RunWith: Copied,
-			Help:    "A {list} of up to 16 [parameters](#parameters) that a manual run can set, such as `[{\"name\": \"customer\", \"default\": \"all\"}]`. A command takes the value as `${params.customer}`. The other keys are help, required, pattern, choices and type (text, integer, boolean, date or choice).",
+			Help:    "A {list} of up to 16 [parameters](#parameters) that a manual run can set, such as `[{\"name\": \"customer\", \"default\": \"all\"}]`. A command refers to the value as `${params.customer}`. A parameter's other keys are help, required, pattern, choices and type (text, integer, boolean, date or choice).",
 			Default: none,
 		},
 	}},
@@ -59,13 +59,13 @@ var table = []Section{
 	{"Upstream jobs", []Field{
 		{
 			Name: "requires", Of: Jobs, Label: "Required jobs", Example: `["extract"]`, Needs: "join", RunWith: NotCopied,
-			Help:    "The {ID} of each upstream job that must succeed first. The job runs once [when all of them have succeeded](../guides/policies.md#wait-for-several-upstream-jobs-join), so its schedule is `manual`. Each of them must name this job in `on_success` or `on_end`.",
+			Help:    "The {ID} of each upstream job that must succeed first. [When all of them have succeeded](../guides/policies.md#wait-for-several-upstream-jobs-join), this job runs once. Its schedule must be `manual`. Each upstream job must name this job in `on_success` or `on_end`.",
 			Default: none,
-			Details: "Job files and flags can omit that schedule.",
+			Details: "In job files and on the command line, you can omit the schedule.",
 		},
 		{
 			Name: "requires_within", Of: Jobs, Label: "Time window", Example: `"6h"`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The maximum {duration} between the fire times of the required jobs' runs, such as 6h.",
+			Help:    "The maximum {duration} between the fire times of upstream runs that belong together, such as 6h.",
 			Default: "no limit",
 		},
 	}},
@@ -78,7 +78,7 @@ var table = []Section{
 		},
 		{
 			Name: "on_failure", Of: Jobs, Label: "After a failure", Example: `["b","c c"]`, Needs: "downstream", RunWith: Copied,
-			Help:    "The {ID} of each job to start after a run fails, times out or is lost, with no retries left.",
+			Help:    "The {ID} of each job to start after a run's last attempt fails, times out or is lost.",
 			Default: none,
 		},
 		{
@@ -100,12 +100,12 @@ var table = []Section{
 			Help:        "The maximum {number} of [retries](../guides/policies.md#retries-and-backoff) after a failure or timeout.",
 			Default:     "0",
 			Common:      true,
-			TaskHelp:    "The maximum {number} of retries after a failure or timeout, or -1 for none. A 0 means none on the command line, and the default in Go and JSON.",
-			TaskDefault: "20, which take about 12 hours",
+			TaskHelp:    "The maximum {number} of retries after a failure or timeout, or -1 for none. On the command line, 0 also means none. In Go and JSON, 0 selects the default.",
+			TaskDefault: "20, spread over about 12 hours",
 		},
 		{
 			Name: "retry.delay", Of: Jobs | Tasks, Label: "First retry delay", Example: `"5s"`, Needs: Nothing, RunWith: Copied,
-			Help:    "The {duration} before the first retry, which doubles for each further retry.",
+			Help:    "The {duration} before the first retry. The delay doubles for each further retry.",
 			Default: "10s",
 		},
 		{
@@ -120,7 +120,7 @@ var table = []Section{
 		},
 		{
 			Name: "recover", Of: Jobs, Label: "If its pod dies", Example: `"rerun"`, Needs: Nothing, RunWith: Copied,
-			Help:    "The [{policy}](../guides/policies.md#crash-recovery) for a run whose pod died, which gives at-most-once or at-least-once execution.",
+			Help:    "The [{policy}](../guides/policies.md#crash-recovery) for a run whose pod died. It chooses between at-most-once and at-least-once execution.",
 			Default: "`abandon`",
 			Choices: []Choice{
 				{"abandon", "record the run as lost"},
@@ -133,7 +133,7 @@ var table = []Section{
 			Default: "`continue`",
 			Choices: []Choice{
 				{"continue", "continue the run"},
-				{"stop", "stop the run, so it never runs twice at once"},
+				{"stop", "stop the run, so that it never executes on two pods at once"},
 			},
 		},
 		{
@@ -158,13 +158,13 @@ var table = []Section{
 		},
 		{
 			Name: "queue", Of: Jobs | Tasks, Label: "Queue", Example: `"default"`, Needs: Nothing, RunWith: Copied,
-			Help:    "Only pods that serve this {queue} do the work.",
+			Help:    "The name of a {queue}. Only pods that serve it run the job or task.",
 			Default: "`default`",
 		},
 		{
 			Name: "every_pod", Of: Jobs, Label: "On every pod", Example: `"disk=ssd"`, Needs: "every-pod", RunWith: Copied,
 			Help:        "Run the job [on every pod](../guides/policies.md#run-on-every-pod) that has its handler and serves its queue. The value is `all`, or pod {labels} such as `disk=ssd,zone=a`.",
-			Default:     "one pod runs each fire time",
+			Default:     "only one pod runs the job",
 			FlagDetails: "Without a value, the flag selects all pods.",
 		},
 		{
@@ -174,23 +174,23 @@ var table = []Section{
 		},
 		{
 			Name: "group_limit", Of: Jobs | Tasks, Label: "Group limit", Example: `3`, Needs: Nothing, RunWith: Copied,
-			Help:    "The maximum {number} of concurrent runs in the group. If its members set different limits, the lowest applies.",
+			Help:    "The maximum {number} of concurrent runs in the group. If the group's jobs and tasks set different limits, the lowest applies.",
 			Default: "1, or 200 with `group_rate`",
 		},
 		{
 			Name: "group_rate", Of: Jobs | Tasks, Label: "Group rate limit", Example: `"100/1m"`, Needs: "parking", RunWith: Copied,
-			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. It counts the attempts of the members that set a rate.",
+			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. Only jobs and tasks that set a rate count towards it.",
 			Default: "no limit",
 		},
 		{
 			Name: "priority", Of: Jobs | Tasks, Label: "Priority", Example: `-5`, Needs: Nothing, RunWith: Copied,
-			Help:     "A {number} from -100 to 100. Among a pod's runs that are due at the same time or already claimed, the highest priority starts first.",
+			Help:     "A {number} from -100 to 100. If a pod has several runs that are due at the same time or already claimed, it starts the highest priority first.",
 			Default:  "0",
 			TaskHelp: "A {number} from -100 to 100. Among [the waiting tasks of a queue](../guides/tasks.md#backlogs), the highest priority starts first.",
 		},
 		{
 			Name: "ordered", Of: Tasks, Label: "Ordered", Example: `true`, Needs: "ordered", RunWith: NotCopied,
-			Help:    "Make the later tasks of the group [wait for this task's outcome](../guides/tasks.md#run-tasks-in-order), even during its retries. It needs `group`, whose limit is then 1.",
+			Help:    "Make the later tasks of the group [wait for this task's outcome](../guides/tasks.md#run-tasks-in-order), even during its retries. It requires `group`, and limits that group to one task at a time.",
 			Default: off,
 		},
 	}},
@@ -198,7 +198,7 @@ var table = []Section{
 	{"Timing", []Field{
 		{
 			Name: "days_off", Of: Jobs, Label: "Excluded dates", Example: `["de"]`, Needs: "calendars", RunWith: NotCopied,
-			Help:        "The name of each [{calendar}](../guides/schedules.md#holiday-calendars) on whose dates the job does not fire.",
+			Help:        "The name of each [{calendar}](../guides/schedules.md#holiday-calendars) that lists dates on which the job does not fire.",
 			Default:     none,
 			Common:      true,
 			FlagDetails: "See `belfry calendar`.",
@@ -220,17 +220,17 @@ var table = []Section{
 		},
 		{
 			Name: "jitter", Of: Jobs, Label: "Start jitter", Example: `"30s"`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The maximum {duration} by which each start is delayed, such as 5m. The delay varies between fire times, and never extends past the next one.",
+			Help:    "The maximum {duration} by which each start is delayed, such as 5m. The delay varies from run to run, and never extends past the next fire time.",
 			Default: none,
 		},
 		{
 			Name: "claim", Of: Jobs, Label: "Claim time", Example: `"at"`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The [{policy}](../guides/policies.md#early-claims) that decides when a pod reserves a run. A job in a concurrency group is never claimed early.",
+			Help:    "The [{policy}](../guides/policies.md#early-claims) that decides when a pod claims a run. A job in a concurrency group is never claimed early.",
 			Default: "`auto`",
 			Choices: []Choice{
 				{"auto", "early only if the job fires more than once a minute"},
 				{"ahead", "slightly early, so the run starts on time"},
-				{"at", "at the fire time, so an earlier crash loses no run"},
+				{"at", "at the fire time, so a crash before that time loses no run"},
 			},
 		},
 		{
@@ -247,12 +247,12 @@ var table = []Section{
 		},
 		{
 			Name: "debounce", Of: Tasks, Label: "Debounce", Example: `"30s"`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "[Replace the stored task](../guides/tasks.md#debounce) with the same `id`, and start it after this {duration}, but not before `at`.",
+			Help:    "[Replace the stored task](../guides/tasks.md#debounce) that has the same `id`. The new task starts after this {duration}, but not before `at`.",
 			Default: none,
 		},
 		{
 			Name: "max_delay", Of: Tasks, Label: "Maximum delay", Example: `"5m"`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The maximum {duration} from the first of a series of debounced requests to the start.",
+			Help:    "The maximum {duration} by which `debounce` can postpone the task, counted from the first request of a series.",
 			Default: "ten times `debounce`",
 		},
 	}},
@@ -271,13 +271,13 @@ var table = []Section{
 		},
 		{
 			Name: "misfire.after", Of: Jobs, Label: "Misfire threshold", Example: `"1m"`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The {duration} after which an unclaimed fire time counts as missed.",
+			Help:    "A fire time counts as missed if no pod claims it within this {duration}.",
 			Default: "three times the job's interval, but at least 5s and at most 1m",
 		},
 		{
 			Name: "misfire.until", Of: Jobs, Label: "Maximum age of a missed run", Example: `"2h"`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The {duration} after which a missed fire time is skipped.",
-			Default: "24h, but with `once` at most the time until the next fire time, and no limit for an interval after completion",
+			Help:    "A missed fire time is skipped if it is more than this {duration} in the past.",
+			Default: "24h. With the policy `once`, it is 24h or the interval between fire times, whichever is shorter. A fixed-delay schedule has no limit",
 		},
 		{
 			Name: "misfire.limit", Of: Jobs, Label: "Maximum missed runs to catch up", Example: `7`, Needs: Nothing, RunWith: NotCopied,
@@ -295,15 +295,15 @@ var table = []Section{
 		},
 		{
 			Name: "keep", Of: Jobs, Label: "Outcomes to keep", Example: `50`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The {number} of outcomes in the job's history, at most 200, or -1 for none.",
-			Default: "20, but 5 for a job that fires more than once a minute, and 200 with `every_pod`",
+			Help:    "The {number} of outcomes to keep in the job's history, at most 200. Use -1 to keep none.",
+			Default: "200 with `every_pod`, 5 for a job that fires more than once a minute, otherwise 20",
 		},
 		{
 			Name: "retention", Of: Jobs | Tasks, Label: "Retention", Example: `"48h"`, Needs: Nothing, RunWith: Copied,
-			Help:        "The {duration} for which a finished one-off job, or a run with a custom payload, stays in the store. After a failure, it stays for at least a week.",
+			Help:        "The {duration} for which the store keeps a finished one-off job, or a manual run with a custom payload. A failed job or run is kept for at least a week.",
 			Default:     "168h (one week)",
 			TaskHelp:    "The {duration} for which the finished task stays in the store. A failed task stays for at least a week.",
-			TaskDefault: "24h with `id`, otherwise 1h, or 1m with `discard`",
+			TaskDefault: "24h if `id` is set. Otherwise 1h, or 1m with `discard`",
 		},
 		{
 			Name: "discard", Of: Tasks, Label: "Discard", Example: `true`, Needs: Nothing, RunWith: NotCopied,
@@ -312,9 +312,9 @@ var table = []Section{
 		},
 		{
 			Name: "revision", Of: Jobs, Label: "Revision", Example: `12345678901234567890`, Needs: Nothing, RunWith: NotCopied,
-			Help:    "The definition's revision {number}. A definition with a lower revision than the stored one is ignored, except that 0 always applies.",
+			Help:    "The definition's revision {number}. A definition is ignored if its revision is lower than the stored revision, but revision 0 is never ignored.",
 			Default: "0",
-			Details: "If your program stores its jobs with `Put` at startup, raise the revision with each change, so that an old build cannot overwrite it. Leave it unset with `Sync` and `--jobs-file`, which [order deploys themselves](../guides/library.md#rolling-deploys).",
+			Details: "If your program stores its jobs with `Put` at startup, raise the revision with each change, so that an old build cannot overwrite the job. Leave it unset with `Sync` and `--jobs-file`, which [guard against old builds themselves](../guides/library.md#rolling-deploys).",
 		},
 	}},
 }
