@@ -62,6 +62,8 @@ type Misfire struct {
 	//
 	// The default depends on Mode. With [MisfireAll], it is 24 hours. With [MisfireOnce], it is the
 	// interval between the missed fire time and the next fire time, but at most 24 hours.
+	//
+	// An [AfterCompletion] schedule has no limit by default.
 	Until time.Duration `json:"until,omitempty"`
 
 	Limit int `json:"limit,omitempty"` // number of most recent misfires that MisfireAll runs, 1 to 1,000; 0 means 100

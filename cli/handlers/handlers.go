@@ -26,7 +26,10 @@
 // Other transformations, and an encoding that is split across lines, are not masked. If cursor movement
 // assembles a secret, only the downloaded log has its separate pieces.
 //
-// # Redirects
+// # HTTP requests
+//
+// The http handler follows up to 10 redirects, shortens a Retry-After delay to 24 hours, and copies the first
+// 64 KiB of the response body to the output.
 //
 // After a redirect, another origin receives only the job's headers Accept, Accept-Encoding, Accept-Language,
 // Content-Type and User-Agent, and only if they contain no secret. An upgrade to HTTPS on the default ports

@@ -1,6 +1,9 @@
 // Package liveoutput publishes the output of a pod's active runs, each in its own store record, so that any
 // process can display it. Publishing is best effort: no run waits for it, and a full store rejects it without
 // affecting the run. A record is deleted when its run ends, or within ten minutes if the pod fails.
+//
+// A reader sees gaps if a run prints more than 8 KiB per second. A lost run keeps the output that its pod had
+// published.
 package liveoutput
 
 import (

@@ -48,7 +48,7 @@ func renderReference() string {
 			own = append(own, f)
 		}
 	}
-	fmt.Fprintf(&out, "\n## Task fields\n\nA [task](../guides/tasks.md) (`core.Task`) has a job's %s, and these fields:\n\n", strings.Join(shared, ", "))
+	fmt.Fprintf(&out, "\n## Task fields\n\nA [task](../guides/tasks.md) (`core.Task`) shares these fields with a job: %s. Its other fields are:\n\n", strings.Join(shared, ", "))
 	writeTable(&out, own)
 	return out.String() + "\n"
 }
