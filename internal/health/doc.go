@@ -8,6 +8,6 @@
 // [Judge.Obstacles] is the only function that decides why work waits. A [Remedy] holds the words and
 // actions from which each output renders its advice.
 //
-// A new [Kind] needs a constant and an entry in kind.go, a row in the table of docs/operations/monitoring.md, and a
-// row in TestEveryProblem in package cli.
+// A new [Kind] needs a constant and an entry in kind.go, a row in the table of
+// docs/operations/monitoring.md, and a row in TestEveryProblem in package cli.
 package health

@@ -45,7 +45,7 @@ func (u *UnreachableError) reason() string {
 	case errors.Is(u.err, syscall.ECONNREFUSED) && isRaftMember(u.url):
 		return "connection refused; start the other members, including the one that stopped last, or correct the hosts in " + u.Setting
 	case errors.Is(u.err, syscall.ECONNREFUSED) && IsRaft(u.url):
-		return "connection refused; start a local pod with belfry pod --backend raft, or set another address in " + u.Setting
+		return "connection refused; start the cluster's members (for a local cluster, belfry pod --backend raft), or set another address in " + u.Setting
 	case errors.Is(u.err, syscall.ECONNREFUSED):
 		return "connection refused; start the server, or set another address in " + u.Setting
 	case named && dns.IsNotFound:

@@ -30,6 +30,7 @@ func New(env *cmdutil.Env) *cli.Command {
 		Description: `Lists running and waiting runs first, followed by finished runs. Finished runs come from each job's
 history and from the incident log, which holds the latest 10,000 unsuccessful outcomes of all jobs.
 --failed reads the incident log instead of the jobs, so it is fast even with many jobs.
+POD is "-" if the store did not keep the name, as for a scheduled run that succeeded without output.
 
 Tasks appear only with their unsuccessful outcomes, and not at all with --queue or --label. To see
 a task's runs, give its ID as JOB. To find the ID, use belfry task list.

@@ -228,9 +228,9 @@ var table = []Section{
 			Help:    "The [{policy}](../guides/policies.md#early-claims) that decides when a pod claims a run. A job in a concurrency group is never claimed early.",
 			Default: "`auto`",
 			Choices: []Choice{
-				{"auto", "early only if the job fires more than once a minute"},
-				{"ahead", "slightly early, so the run starts on time"},
-				{"at", "at the fire time, so a crash before that time loses no run"},
+				{"auto", "claim early only if the job fires more than once a minute"},
+				{"ahead", "claim slightly early, so the run starts on time"},
+				{"at", "claim at the fire time, so a crash before that time loses no run"},
 			},
 		},
 		{
