@@ -71,7 +71,7 @@ func TestNormalizeRejects(t *testing.T) {
 		"pod --version":             `unknown flag --version; use "belfry version" to print the version`,
 		"pod -v":                    `unknown flag -v; use "belfry version" to print the version`,
 		"analyse dir":               `did you mean "analyze"?`,
-		"frobnicate":                `the commands are demo, pod, serve, job`,
+		"frobnicate":                `the commands are pod, serve, demo, job`,
 		"job ad x":                  `did you mean "add"?`,
 		"job add x --evry 5s":       `unknown flag --evry; did you mean --every?`,
 		"job add x --retry-mx=5":    `unknown flag --retry-mx; did you mean --retry-max?`,
