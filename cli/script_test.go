@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -20,7 +19,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
-	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 func TestMain(m *testing.M) {
@@ -48,35 +46,13 @@ var buildBinary = sync.OnceValues(func() (dir string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("build belfry: %w\n%s", err, out)
 	}
-	return dir, writeWrapper(filepath.Join(dir, patientDir), fmt.Sprintf(patientWrapper, waitfor.Limit, filepath.Join(dir, "belfry")))
+	return dir, proctest.WritePatientWrapper(filepath.Join(dir, patientDir), filepath.Join(dir, "belfry"))
 })
 
-// patientDir is the subdirectory of [built] that contains patientWrapper.
+// patientDir is the subdirectory of [built] that contains the "belfry" that scripts run.
 const patientDir = "patient"
 
-// patientWrapper is the "belfry" that scripts run. It raises the timeouts that a busy machine could
-// exceed. A script's own flags come later, so they take precedence.
-const patientWrapper = `#!/bin/sh
-export BELFRY_BENCH_SESSION_TTL=%[1]v
-case $1 in
-'' | -* | help | __complete | bench-host) ;;
-pod) shift; set -- pod --wait %[1]v --session-ttl %[1]v "$@" ;;
-*) set -- --wait %[1]v "$@" ;;
-esac
-exec %[2]q "$@"
-`
-
-// writeWrapper creates dir with a shell script named "belfry".
-func writeWrapper(dir, script string) error {
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	syscall.ForkLock.RLock() // a child process that inherits the open file would make it busy
-	defer syscall.ForkLock.RUnlock()
-	return os.WriteFile(filepath.Join(dir, "belfry"), []byte(script), 0o700) //nolint:gosec // a program
-}
-
-// patientBinary is like [binary] but returns the path of patientWrapper.
+// patientBinary is like [binary] but returns the path of the wrapper in [patientDir].
 func patientBinary(t *testing.T) string {
 	t.Helper()
 	return filepath.Join(filepath.Dir(binary(t)), patientDir, "belfry")
@@ -198,7 +174,7 @@ func useHTTP(t *testing.T, env *testscript.Env) error {
 		return err
 	}
 	env.Setenv("PATH", dir+string(filepath.ListSeparator)+env.Getenv("PATH"))
-	return writeWrapper(dir, fmt.Sprintf(httpWrapper, store, address, token, bin))
+	return proctest.WriteWrapper(dir, fmt.Sprintf(httpWrapper, store, address, token, bin))
 }
 
 // Directories of the scripts, by test tier.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
-	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
 const checkout = "../../"
@@ -27,7 +26,7 @@ func TestMain(m *testing.M) {
 
 // setUp returns the commands that start what a page expects its reader to have already.
 func setUp(name string) []string {
-	const redis = "redis-server --appendonly yes"
+	const redis = `"$REDIS" --appendonly yes`
 	switch name {
 	case "README.md":
 		return []string{redis, `"$ETCD" --data-dir etcd`}
@@ -44,12 +43,15 @@ func TestConsoleBlocks(t *testing.T) { //nolint:paralleltest // see above
 	if !proctest.NetworkIsIsolated() {
 		proctest.Missing(t, "root", "a network namespace requires Linux and root privileges")
 	}
-	proctest.Find(t, "redis", "redis-server")
+	wrapperDir := filepath.Join(t.TempDir(), "bin")
+	if err := proctest.WritePatientWrapper(wrapperDir, proctest.BuildBelfry(t)); err != nil {
+		t.Fatal(err)
+	}
+	path := wrapperDir + string(filepath.ListSeparator) + os.Getenv("PATH")
 	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer webhook.Close()
 	env := []string{
-		"BINARY=" + proctest.BuildBelfry(t), "TIMEOUT=" + waitfor.Limit.String(), // for testdata/bin/belfry
-		"ETCD=" + etcdtest.Find(t), "SLACK_URL=" + webhook.URL,
+		"REDIS=" + proctest.Find(t, "redis", "redis-server"), "ETCD=" + etcdtest.Find(t), "SLACK_URL=" + webhook.URL,
 	}
 
 	files, err := filepath.Glob(checkout + "docs/*/*.md")
@@ -61,24 +63,25 @@ func TestConsoleBlocks(t *testing.T) { //nolint:paralleltest // see above
 		if err != nil {
 			t.Fatal(err)
 		}
-		name, commands := strings.TrimPrefix(file, checkout), parsePage(string(text)).commands
-		if len(commands) == 0 {
+		name, p := strings.TrimPrefix(file, checkout), parsePage(string(text))
+		if len(p.commands) == 0 {
 			if mustRun(name) && strings.Contains(string(text), "```console") {
 				t.Errorf("all console blocks of %s are marked as not run", name)
 			}
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			term := newTerminal(t, string(text), env...)
+			term := newTerminal(t, p, path, env...)
 			for _, text := range setUp(name) {
 				term.enter(command{text: text})
 			}
-			for _, c := range commands {
+			for _, c := range p.commands {
 				term.enter(c)
 			}
 		})
 	}
 }
 
-// mustRun reports whether a page teaches on a single machine, unlike some operations pages.
+// mustRun reports whether at least one console block of a page must run. An operations page is exempt,
+// because all of its blocks may need other machines.
 func mustRun(name string) bool { return !strings.HasPrefix(name, "docs/operations/") }

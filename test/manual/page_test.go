@@ -11,6 +11,7 @@ import (
 type page struct {
 	commands []command
 	files    map[string]string // the YAML blocks that start with their file's name
+	programs []string          // the names that the page runs as ./NAME
 }
 
 // A command is a line of a console block that starts with a prompt.
@@ -23,10 +24,14 @@ type command struct {
 var (
 	notRun   = regexp.MustCompile(`^<!-- not run: .+ -->$`)
 	fileName = regexp.MustCompile(`^# ([\w-]+\.yaml)$`)
+	program  = regexp.MustCompile(`[^.]\./([\w-]+)`) // not a link such as ../guides
 )
 
 func parsePage(text string) page {
 	p := page{files: map[string]string{}}
+	for _, m := range program.FindAllStringSubmatch(text, -1) {
+		p.programs = append(p.programs, m[1])
+	}
 	lines := strings.Split(text, "\n")
 	for start := 0; start < len(lines); start++ {
 		indent, language, opens := strings.Cut(lines[start], "```")
@@ -73,7 +78,7 @@ func parseCommands(block []string, firstLine int) []command {
 
 func TestParsePage(t *testing.T) {
 	t.Parallel()
-	text := strings.ReplaceAll(`1. A step:
+	text := strings.ReplaceAll(`1. A step that runs ./report, as [a guide](../guides/jobs.md) explains:
 
    '''console
    $ first
@@ -100,6 +105,7 @@ $ not a console
 	want := page{
 		commands: []command{{line: 4, text: "first", header: "HEADER"}, {line: 7, text: "second"}},
 		files:    map[string]string{"jobs.yaml": "# jobs.yaml\njobs: []\n"},
+		programs: []string{"report"},
 	}
 	if got := parsePage(text); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

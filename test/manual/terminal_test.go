@@ -3,6 +3,7 @@ package manual
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,22 +25,20 @@ type terminal struct {
 	assignments string // the commands that have set variables
 }
 
-var (
-	assignment = regexp.MustCompile(`^(export )?\w+=`)
-	ownProgram = regexp.MustCompile(`\./([\w-]+)`)
-)
+var assignment = regexp.MustCompile(`^(export )?\w+=`)
 
-// newTerminal returns a terminal whose directory has the files of the page and of testdata.
-func newTerminal(t *testing.T, text string, env ...string) *terminal {
+// newTerminal returns a terminal whose directory has the files of the page and of testdata. It
+// finds commands in testdata/bin and then in path.
+func newTerminal(t *testing.T, p page, path string, env ...string) *terminal {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata")); err != nil {
 		t.Fatal(err)
 	}
-	files := parsePage(text).files
-	for _, m := range ownProgram.FindAllStringSubmatch(text, -1) {
-		if _, err := os.Stat(filepath.Join(dir, m[1])); err != nil {
-			files[m[1]] = "#!/bin/sh\necho \"$0\" \"$@\"\n" // stands in for the reader's own program
+	files := maps.Clone(p.files)
+	for _, name := range p.programs {
+		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+			files[name] = "#!/bin/sh\necho \"$0\" \"$@\"\n" // stands in for the reader's own program
 		}
 	}
 	for name, content := range files {
@@ -47,38 +46,39 @@ func newTerminal(t *testing.T, text string, env ...string) *terminal {
 			t.Fatal(err)
 		}
 	}
-	path := filepath.Join(dir, "bin") + string(filepath.ListSeparator) + os.Getenv("PATH")
+	path = filepath.Join(dir, "bin") + string(filepath.ListSeparator) + path
 	return &terminal{t: t, dir: dir, env: append(env, "PATH="+path, "HOME="+dir, "TMPDIR="+os.TempDir())}
 }
 
 // readyText returns what a command prints once it has started, if the command runs until Ctrl-C.
-func readyText(text string) (ready string, endless bool) {
+// It returns "" for a command that exits by itself.
+func readyText(text string) string {
 	switch words := strings.Fields(text); {
-	case words[0] == "redis-server":
-		return "Ready to accept connections", true
+	case words[0] == `"$REDIS"`:
+		return "Ready to accept connections"
 	case words[0] == `"$ETCD"`:
-		return "ready to serve client requests", true
+		return "ready to serve client requests"
 	case words[0] != "belfry":
-		return "", false
+		return ""
 	case words[1] == "pod":
-		return "session opened", true
+		return "session opened"
 	case words[1] == "serve":
-		return "serving the dashboard", true
+		return "serving the dashboard"
 	case words[1] == "runs" && slices.Contains(words, "--follow"):
-		return "succeeded", true
+		return "succeeded"
 	}
-	return "", false
+	return ""
 }
 
 // enter runs a command, and fails the test unless it succeeds.
 func (term *terminal) enter(c command) {
 	term.t.Helper()
 	term.t.Logf("line %d: $ %s", c.line, c.text)
-	ready, endless := readyText(c.text)
+	ready := readyText(c.text)
 	switch {
 	case assignment.MatchString(c.text):
 		term.assignments += c.text + "\n"
-	case endless:
+	case ready != "":
 		term.start(c.text, ready)
 	case c.header != "":
 		term.awaitOutput(c)
