@@ -37,7 +37,7 @@ type Event struct {
 	// [ErrTimeout], [ErrCancelled] or a description of the outcome. After a timeout, it always matches
 	// ErrTimeout and [context.DeadlineExceeded] too. See [EventKind] for the other kinds.
 	//
-	// A handler that returns ctx.Err() after a timeout makes it match [context.Canceled] as well, so test for
+	// If a handler returns ctx.Err() after a timeout, Err matches [context.Canceled] as well, so test for
 	// ErrTimeout first.
 	Err error
 

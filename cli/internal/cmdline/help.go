@@ -14,8 +14,8 @@ import (
 )
 
 // HelpTemplate prints descriptions verbatim. The default template of urfave/cli would indent and
-// wrap the examples. It also keeps the commands in their order, with a heading wherever the category
-// changes, whereas the default template sorts the categories by name.
+// wrap the examples. HelpTemplate also keeps the commands in their order, with a heading wherever the
+// category changes, whereas the default template sorts the categories by name.
 const HelpTemplate = `{{.HelpName}}{{if .Usage}} - {{.Usage}}{{end}}
 
 Usage: {{if .UsageText}}{{.UsageText}}{{else}}{{.HelpName}} {{if .VisibleCommands}}COMMAND {{end}}[flags]{{if .ArgsUsage}} {{.ArgsUsage}}{{end}}{{end}}

@@ -61,7 +61,7 @@ func commonPrograms() []string {
 //
 // Variables, SHELL, CRON_TZ and "%" input are converted, but @reboot and lines with more than five time
 // fields are not. An absolute path with literal arguments runs without a shell, so a script needs a "#!"
-// line. All other commands, and all commands under another SHELL than /bin/sh, keep their shell.
+// line. All other commands, and all commands under a SHELL other than /bin/sh, keep their shell.
 func Crontab(name string, r io.Reader, kind Kind, opts Options) (*Result, error) {
 	data, err := textfile.ReadAll(r, MaxLength)
 	if err != nil {
