@@ -60,6 +60,13 @@ engine() {
 	docker version --format 'Docker Engine {{ .Server.Version }}' || die "no Docker Engine, and none could be started"
 }
 
+# images builds the images of the container tests. It must end before the test lanes start, for the
+# reason that compose/build.sh gives.
+images() {
+	stage engine engine
+	stage images compose/build.sh redis etcd raft
+}
+
 # target NAME ARGS... runs a target of the Makefile as a stage.
 target() { stage "$1" make --no-print-directory "$@"; }
 

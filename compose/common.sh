@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # Helpers for the container tests. The caller defines die and sets scratch to a temporary directory.
 
+# The tests use their own image tag, so that they do not replace a user's belfry:dev.
+export BELFRY_IMAGE=belfry:test
+
 # limit is how many seconds a step may take. It only turns a hang into a failure, so it is long
 # enough for a busy machine.
 readonly limit=240

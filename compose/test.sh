@@ -12,13 +12,11 @@
 # and every step that could hang has a timeout. The test takes about two minutes after the build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-. internal/progress.sh
 . compose/common.sh
 
 readonly backend=${1:?usage: compose/test.sh BACKEND}
 readonly file=compose/$backend.yml
 readonly project=belfry-test-$backend-$$
-export BELFRY_IMAGE=belfry:test
 
 # Expect about 30 executions. The analyzer checks each fire time, so this range only proves that the
 # run had its full length.
@@ -275,10 +273,7 @@ nothing_left() {
 main() {
 	[[ -f $file ]] || die "$file does not exist"
 	say "using $("${command[@]}" version 2>/dev/null | head -n 1)"
-	compose/images.sh "$backend"
-	# shellcheck disable=SC2086 # split the flags into separate arguments
-	progress "$backend: build${BELFRY_BUILD_FLAGS:+ $BELFRY_BUILD_FLAGS}" compose_within 1200 build ${BELFRY_BUILD_FLAGS:-} ||
-		die "build failed; see the output above"
+	compose/build.sh "$backend"
 	step "the image's user has a name and a home directory" image_user
 	first_run
 	step "down" compose --profile analyze down

@@ -7,14 +7,12 @@
 #   COMPOSE   the Compose command; default: `docker compose` if available, otherwise `docker-compose`
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-. internal/progress.sh
 . compose/common.sh
 
 readonly project=belfry-test-migration-$$
 readonly raft=raft://:a-secret-for-the-migration-test-alone@raft-1:7000,raft-2:7000,raft-3:7000,raft-4:7000
 readonly redis=redis://redis:6379 etcd=etcd://etcd:2379
 readonly jobs=5
-export BELFRY_IMAGE=belfry:test
 
 say() { printf 'migration: %s\n' "$*"; }
 die() { say "$*" >&2; exit 1; }
@@ -75,8 +73,7 @@ move() {
 	[[ $refusal == *"the jobs have moved"* ]] || die "the old backend answered: $refusal"
 }
 
-compose/images.sh redis etcd raft
-progress "migration: build" "${command[@]}" -p "$project" -f compose/raft.yml build scheduler-leader || die "build failed"
+compose/build.sh redis etcd raft
 compose up -d --scale redis-pod=4 --scale etcd-pod=4 redis etcd redis-pod etcd-pod
 compose up -d raft-2 raft-3 raft-4 raft-1
 client=$(compose ps -q raft-2)
