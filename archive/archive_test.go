@@ -156,7 +156,7 @@ func (f *fixture) run(t *testing.T, job string) {
 	must(f.s.RunNow(t.Context(), job))
 }
 
-func TestLogReadsBack(t *testing.T) {
+func TestHeavy_LogReadsBack(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{})
 		f.run(t, "print")
@@ -181,7 +181,7 @@ func TestLogReadsBack(t *testing.T) {
 	})
 }
 
-func TestOutageLeavesAGapAndFailsNoRun(t *testing.T) {
+func TestHeavy_OutageLeavesAGapAndFailsNoRun(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{SpoolSize: 2 << 20})
 		f.disk.down.Store(true)

@@ -74,7 +74,7 @@ func TestMistypedLocations(t *testing.T) {
 	wantNote(t, must(Open(filepath.Join(t.TempDir(), "missing"), nil)), OutcomeQuery{Job: "a"}, "does not exist")
 }
 
-func TestExpiredPeriodIsNoted(t *testing.T) {
+func TestHeavy_ExpiredPeriodIsNoted(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{MaxAge: time.Hour})
 		finder := NewFinder(f.store, nil)

@@ -52,7 +52,7 @@ func (f *fixture) writeFormat1(t *testing.T, runs int) {
 	}
 }
 
-func TestSizeLimitBoundsDiskUse(t *testing.T) {
+func TestHeavy_SizeLimitBoundsDiskUse(t *testing.T) {
 	const limit = 1_000_000
 	for name, size := range map[string]int{"one line": 1, "medium": 1000, "large": 12_000} {
 		t.Run(name, func(t *testing.T) {
@@ -191,7 +191,7 @@ func TestSizeLimitHoldsWhileCompactionFails(t *testing.T) {
 	})
 }
 
-func TestFailuresAppearInTheHeartbeat(t *testing.T) {
+func TestHeavy_FailuresAppearInTheHeartbeat(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{MaxAge: time.Hour})
 		status := func(after time.Duration) core.ArchiveStatus {

@@ -113,7 +113,7 @@ func TestEachFailedRunNeedsItsOwnRepetition(t *testing.T) {
 	})
 }
 
-func TestForgottenFailedRunDoesNotMuteLaterOnes(t *testing.T) {
+func TestHeavy_ForgottenFailedRunDoesNotMuteLaterOnes(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
 		startNotifyingSite(x)

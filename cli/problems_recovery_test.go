@@ -117,7 +117,7 @@ func TestRepairedPodIsNotReportedAgain(t *testing.T) {
 	})
 }
 
-func TestFailingPodRecoversBySuccessesAndNotByWaiting(t *testing.T) {
+func TestHeavy_FailingPodRecoversBySuccessesAndNotByWaiting(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
 		startMonitor(x)
@@ -135,7 +135,7 @@ func TestFailingPodRecoversBySuccessesAndNotByWaiting(t *testing.T) {
 	})
 }
 
-func TestPodThatFailsAgainTheNextNightHasNotRecovered(t *testing.T) {
+func TestHeavy_PodThatFailsAgainTheNextNightHasNotRecovered(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
 		startMonitor(x)

@@ -41,7 +41,7 @@ type problemCase struct {
 // settleTime exceeds the notifier's longest delay.
 const settleTime = 6 * time.Minute
 
-func TestEveryProblem(t *testing.T) {
+func TestHeavy_EveryProblem(t *testing.T) {
 	t.Parallel()
 	cases := slices.Concat(jobProblemCases(), taskProblemCases(), podProblemCases(), storeProblemCases())
 	manual, err := os.ReadFile("../docs/operations/monitoring.md")
@@ -68,8 +68,9 @@ func TestEveryProblem(t *testing.T) {
 	}
 }
 
-// TestRestartBeforeTheAlertDoesNotPreventIt covers the problems whose evidence is in the pods' memory.
-func TestRestartBeforeTheAlertDoesNotPreventIt(t *testing.T) {
+// TestHeavy_RestartBeforeTheAlertDoesNotPreventIt covers the problems whose evidence is in the
+// pods' memory.
+func TestHeavy_RestartBeforeTheAlertDoesNotPreventIt(t *testing.T) {
 	t.Parallel()
 	for _, c := range slices.Concat(taskProblemCases(), podProblemCases()) {
 		if !c.notifies || slices.Contains(c.endedBy, workerRestart) {

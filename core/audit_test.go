@@ -96,7 +96,7 @@ func TestHeavy_AuditKeepsEntriesUntilTheyAreArchived(t *testing.T) {
 	})
 }
 
-func TestRestoredJobKeepsItsPause(t *testing.T) {
+func TestHeavy_RestoredJobKeepsItsPause(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f, ctx := startTeamFleet(t, nil), core.WithActor(t.Context(), "ann")
 		f.check(f.Put(ctx, teamJob("x", core.Every(time.Minute), "")), f.Pause(ctx, "x", "dangerous", time.Time{}), f.Delete(ctx, "x"))

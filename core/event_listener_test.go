@@ -94,7 +94,7 @@ func (l *slowListener) run(c *clustertest.Cluster, tasks, output int) (stop func
 // claim, start and end.
 func eventsFor(tasks int) int { return 1 + 3*tasks }
 
-func TestHangingListenerMissesOnlyRoutineEventsAndIsTold(t *testing.T) {
+func TestHeavy_HangingListenerMissesOnlyRoutineEventsAndIsTold(t *testing.T) {
 	t.Parallel()
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		const tasks, output = 3000, 16 << 10 // 47 MiB

@@ -51,7 +51,7 @@ func TestHeavy_JoinPairsConsecutiveBackfills(t *testing.T) {
 
 // The backfill reaches the join through an intermediate job. The join requires 16 jobs, which makes
 // its room for each of them small.
-func TestBackfillWaitsForAFullJoin(t *testing.T) {
+func TestHeavy_BackfillWaitsForAFullJoin(t *testing.T) {
 	const nights = 400
 	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
 		report := nightlyReport()
@@ -107,7 +107,7 @@ func TestBackfillRepairsASkippedRound(t *testing.T) {
 
 // The window reaches the neighbouring nights, and the runs end out of order in two stages. The first
 // night of one extract fails last, so no delivery of a run ends the wait for it.
-func TestJoinPairsSimultaneousBackfillsOnBusyPods(t *testing.T) {
+func TestHeavy_JoinPairsSimultaneousBackfillsOnBusyPods(t *testing.T) {
 	const nights = 60
 	bubble.Test(t, func(t *testing.T) {
 		first := time.Now().AddDate(0, 0, -nights)

@@ -73,7 +73,7 @@ func (s *stallAfterLossStore) Get(ctx context.Context, q core.GetQuery) ([]core.
 }
 
 // A task runs and expires while its client, whose response was lost, is stalled.
-func TestExpiredTaskIsNotCreatedAgain(t *testing.T) {
+func TestHeavy_ExpiredTaskIsNotCreatedAgain(t *testing.T) {
 	tasks := map[string]core.Task{
 		"without an ID": {Retention: time.Minute},
 		"with an ID":    {Retention: time.Minute, ID: "a"},

@@ -219,7 +219,7 @@ func TestSyncOvertaken(t *testing.T) {
 	})
 }
 
-func TestSyncConcurrent(t *testing.T) {
+func TestHeavy_SyncConcurrent(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 		var wg sync.WaitGroup
 		for i := range 9 {

@@ -280,7 +280,7 @@ func TestRetryTaskStartsAWaitingAttemptNow(t *testing.T) {
 }
 
 // The groups of a large batch share each ticket, so the last ones get it after the start time has passed.
-func TestOrderSurvivesAStartTimeThatPassesDuringTheBatch(t *testing.T) {
+func TestHeavy_OrderSurvivesAStartTimeThatPassesDuringTheBatch(t *testing.T) {
 	t.Parallel()
 	const groups = 600
 	for delay := 70 * time.Millisecond; delay <= 130*time.Millisecond; delay += 20 * time.Millisecond {

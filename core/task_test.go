@@ -230,7 +230,7 @@ func countRecords(store core.Store, records *atomic.Int64) core.Store {
 	return faultstore.Wrap(store, faultstore.Rule{Methods: faultstore.Get | faultstore.List, After: count})
 }
 
-func TestReadsDoNotGrowWithTasks(t *testing.T) {
+func TestHeavy_ReadsDoNotGrowWithTasks(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		ctx, s := t.Context(), c.Client()
 		ids := []string{"report", "report:run:by-hand", "work", "workz", "work한", "zzz"} // neighbours of the tasks

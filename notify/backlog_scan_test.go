@@ -47,7 +47,7 @@ func (r *rig) checkFor(d time.Duration) {
 }
 
 // The tasks of the team "shop" fail most often and last, so the problem's example is one of them.
-func TestFailingAttemptsReachEveryTeam(t *testing.T) {
+func TestHeavy_FailingAttemptsReachEveryTeam(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		billingDelay time.Duration
@@ -109,7 +109,7 @@ func TestFailingAttemptsReachEveryTeam(t *testing.T) {
 }
 
 // The failing tasks of the team "shop" take all workers, so the task of the team "billing" never starts.
-func TestBacklogBehindFailingTasksReachesItsTeam(t *testing.T) {
+func TestHeavy_BacklogBehindFailingTasksReachesItsTeam(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		store := memory.New()

@@ -150,7 +150,7 @@ func TestDeadVoterIsOneNoticeForTheOperators(t *testing.T) {
 	}
 }
 
-func TestBacklogReachesTheReceiversOfItsLaterTasks(t *testing.T) {
+func TestHeavy_BacklogReachesTheReceiversOfItsLaterTasks(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t,

@@ -54,7 +54,7 @@ func (f *fullTarget) fillLate() {
 	f.quota.Full.Store(true)
 }
 
-func TestMoveBackFromAFullTarget(t *testing.T) {
+func TestHeavy_MoveBackFromAFullTarget(t *testing.T) {
 	for name, smallWrites := range map[string]bool{"only deletions": false, "small writes": true} {
 		t.Run(name, func(t *testing.T) {
 			eachWrite(t, func(t *testing.T, n int64) bool {
@@ -74,7 +74,7 @@ func TestMoveBackFromAFullTarget(t *testing.T) {
 	}
 }
 
-func TestResumeOnceTheTargetHasRoom(t *testing.T) {
+func TestHeavy_ResumeOnceTheTargetHasRoom(t *testing.T) {
 	eachWrite(t, func(t *testing.T, n int64) bool {
 		f := newFullTarget(t, false)
 		f.fillAt(n)
@@ -85,7 +85,7 @@ func TestResumeOnceTheTargetHasRoom(t *testing.T) {
 	})
 }
 
-func TestTargetFillsDuringTheMoveBack(t *testing.T) {
+func TestHeavy_TargetFillsDuringTheMoveBack(t *testing.T) {
 	eachWrite(t, func(t *testing.T, n int64) bool {
 		f := newFullTarget(t, false)
 		f.fillLate()
@@ -158,7 +158,7 @@ func TestRelease_InterruptedMoveBackFromAFullTarget(t *testing.T) {
 
 // The full backend is lost while its jobs move back. A task that exists only there is lost with it, unless it
 // has been deleted there.
-func TestAbandonTheMoveBackFromAFullTarget(t *testing.T) {
+func TestHeavy_AbandonTheMoveBackFromAFullTarget(t *testing.T) {
 	eachWrite(t, func(t *testing.T, n int64) bool {
 		f := newFullTarget(t, false)
 		f.enqueue(f.new, core.Task{At: time.Now().Add(time.Hour)})

@@ -51,7 +51,7 @@ func (l *groupLog) handle(_ context.Context, run core.Run) error {
 
 // The source's pod always has a next task for its slots (R53), and the backlog moves in several
 // batches. A slot that still passed from task to task would skip the tasks that have moved.
-func TestBusyGroupKeepsItsLimitAndOrderInAMigration(t *testing.T) {
+func TestHeavy_BusyGroupKeepsItsLimitAndOrderInAMigration(t *testing.T) {
 	for name, task := range map[string]core.Task{
 		"ordered":    {Handler: "logged", Group: "g", GroupLimit: 1, Ordered: true},
 		"limit of 3": {Handler: "logged", Group: "g", GroupLimit: 3},

@@ -17,7 +17,7 @@ import (
 )
 
 // The migration is killed at each write of either store. It is then resumed or reversed.
-func TestMigrateKeepsEverything(t *testing.T) {
+func TestHeavy_MigrateKeepsEverything(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		original := newSite(t, core.Options{}).start()
 		original.fill()

@@ -80,7 +80,7 @@ func (o *outage) wantStarts(want int) {
 }
 
 // The outage begins before or during the migration, and ends before or after the task.
-func TestOutageOfAllPodsRepeatsNothing(t *testing.T) {
+func TestHeavy_OutageOfAllPodsRepeatsNothing(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {

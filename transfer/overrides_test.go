@@ -20,7 +20,7 @@ func (s *site) override(o core.Override) {
 }
 
 // Both fleets have tasks during the migration, and the standby has an override of its own.
-func TestOverridesHoldThroughoutAMigration(t *testing.T) {
+func TestHeavy_OverridesHoldThroughoutAMigration(t *testing.T) {
 	rate := core.Rate{Starts: 20, Per: 2 * time.Second}
 	for name, override := range map[string]core.Override{
 		"queue": {Queue: core.DefaultQueue, Rate: rate},

@@ -169,7 +169,7 @@ func TestAnotherStoreCannotCompleteAStart(t *testing.T) {
 }
 
 // A group moves while its first task runs in the source.
-func TestOrderedTasksKeepTheirOrderInAMigration(t *testing.T) {
+func TestHeavy_OrderedTasksKeepTheirOrderInAMigration(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		p := pair{newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()}
 		var want, got []string

@@ -83,7 +83,7 @@ func TestRestoreOverTheNotifier(t *testing.T) {
 	})
 }
 
-func TestRestoreOverDeclaredJobs(t *testing.T) {
+func TestHeavy_RestoreOverDeclaredJobs(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, old := t.Context(), newSite(t, core.Options{}).start()
 		often, paused := job("often", core.Every(10*time.Minute), "slow"), job("paused", core.Every(10*time.Minute), "slow")

@@ -11,7 +11,7 @@ import (
 
 // Work that only the standby has falls due there. It runs once, whichever backend ends up with it, and
 // although the only worker of each pod is busy at first.
-func TestOneOffWorkThatFellDueOnStandbyRuns(t *testing.T) {
+func TestHeavy_OneOffWorkThatFellDueOnStandbyRuns(t *testing.T) {
 	ends := map[string]func(pair){
 		"migrated": func(p pair) { must(p[0].t, p[0].migrateTo(p[1])) },
 		"reversed": func(p pair) { p.migrate(1, 3, 0, nil); must(p[0].t, p[1].migrateTo(p[0])) },

@@ -124,8 +124,8 @@ func (b *fixture) runRestored() map[string][]byte {
 	return received
 }
 
-// TestBytesArriveUnchanged sends arbitrary bytes along every path that a payload can take.
-func TestBytesArriveUnchanged(t *testing.T) {
+// TestHeavy_BytesArriveUnchanged sends arbitrary bytes along every path that a payload can take.
+func TestHeavy_BytesArriveUnchanged(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b, sent := newFixture(t, Options{}), arbitraryPayloads()
 		for i, data := range sent {

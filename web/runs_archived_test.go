@@ -47,7 +47,7 @@ func archiveHistory(t *testing.T, store core.Store, work core.Handler) *core.Sch
 	return s
 }
 
-func TestRunIsExplainedFromTheArchive(t *testing.T) {
+func TestHeavy_RunIsExplainedFromTheArchive(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		store := memory.New()

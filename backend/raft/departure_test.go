@@ -133,7 +133,7 @@ func keepsOutcomes(t *testing.T, members []Settings, stop func(*embeddedFleet)) 
 	}
 }
 
-func TestStoppingMembersOneByOneKeepsOutcomes(t *testing.T) {
+func TestHeavy_StoppingMembersOneByOneKeepsOutcomes(t *testing.T) {
 	for name, members := range map[string][]Settings{
 		"three listed":           listedMembers(3),
 		"an unlisted second pod": {{departure: stayIfPossible}, {}, {departure: stayIfPossible}},
@@ -156,7 +156,7 @@ func TestStoppingMembersOneByOneKeepsOutcomes(t *testing.T) {
 }
 
 // One voter has stopped, and the two others stop together, so only the standby can take over.
-func TestStandbyOutlivesAllVoters(t *testing.T) {
+func TestHeavy_StandbyOutlivesAllVoters(t *testing.T) {
 	for name, member := range map[string]Settings{"listed": {departure: stayIfPossible}, "leaving": {departure: leaveOnRequest}} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -179,7 +179,7 @@ func TestStandbyOutlivesAllVoters(t *testing.T) {
 
 // The second voter stops while the first is deciding. Whatever each of them sees, the third must
 // keep a quorum.
-func TestTwoVotersStopAtOnce(t *testing.T) {
+func TestHeavy_TwoVotersStopAtOnce(t *testing.T) {
 	for _, second := range []departure{stayIfPossible, leaveByDefault} {
 		for step := range 8 {
 			bubble.Test(t, func(t *testing.T) {

@@ -105,7 +105,7 @@ func TestMovedMinorityWaitsForALeader(t *testing.T) {
 
 // Copies of all directories start at new addresses while a majority of the originals runs. The copy of
 // the stopped member has moved as far as anyone can tell, and would give any other copy a majority.
-func TestCopiesFormNoSecondCluster(t *testing.T) {
+func TestHeavy_CopiesFormNoSecondCluster(t *testing.T) {
 	t.Parallel()
 	for name, originals := range map[string][]int{"all originals": {0, 1, 2}, "two originals": {0, 1}} {
 		t.Run(name, func(t *testing.T) {

@@ -29,7 +29,7 @@ func slowWork(ctx context.Context, _ core.Run) error {
 	return ctx.Err()
 }
 
-func TestStoppingAllMembersKeepsOutcomes(t *testing.T) {
+func TestHeavy_StoppingAllMembersKeepsOutcomes(t *testing.T) {
 	for name, c := range map[string]struct {
 		stay bool
 		busy int

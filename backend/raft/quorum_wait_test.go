@@ -45,7 +45,7 @@ func TestEnqueueOutlastsAnElection(t *testing.T) {
 }
 
 // If the leader survives, it accepts the first writes, whose results then stay unknown.
-func TestCallsFailWithoutAQuorum(t *testing.T) {
+func TestHeavy_CallsFailWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	for name, offset := range map[string]int{"the leader survives": 0, "a follower survives": 1} {
 		t.Run(name, func(t *testing.T) {

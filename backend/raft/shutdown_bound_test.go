@@ -66,7 +66,7 @@ func startWithStuckHandlers(t *testing.T, network transport.Network, members []S
 	return f
 }
 
-func TestShutdownIsBoundedBesideFrozenMembers(t *testing.T) {
+func TestHeavy_ShutdownIsBoundedBesideFrozenMembers(t *testing.T) {
 	for _, stay := range []bool{false, true} {
 		for first := range clientPod + 1 { // the leader, the followers and the client
 			t.Run(fmt.Sprintf("stay=%v,first=%d", stay, first), func(t *testing.T) {

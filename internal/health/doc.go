@@ -9,5 +9,5 @@
 // actions from which each output renders its advice.
 //
 // A new [Kind] needs a constant and an entry in kind.go, a row in the table of
-// docs/operations/monitoring.md, and a row in TestEveryProblem in package cli.
+// docs/operations/monitoring.md, and a row in TestHeavy_EveryProblem in package cli.
 package health

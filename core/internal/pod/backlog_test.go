@@ -37,7 +37,7 @@ func checkStarted(c *clustertest.Cluster, n int, from time.Time, most time.Durat
 	}
 }
 
-func TestBacklogIsFoundAtOnce(t *testing.T) {
+func TestHeavy_BacklogIsFoundAtOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		time.Sleep(time.Until(putHourly(c, 5000, "work")) + 5*time.Second)
@@ -71,7 +71,7 @@ func TestBacklogIsFoundAfterMissedJoin(t *testing.T) {
 	}
 }
 
-func TestShareOfADeadPodIsFoundAtOnce(t *testing.T) {
+func TestHeavy_ShareOfADeadPodIsFoundAtOnce(t *testing.T) {
 	for _, phase := range []time.Duration{0, 100 * time.Millisecond, 200 * time.Millisecond} { // offset relative to the sweeps
 		t.Run(phase.String(), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {

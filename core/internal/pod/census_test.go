@@ -40,7 +40,7 @@ func TestHeavy_CensusRecountsJobsStoredAtTheEndOfAPass(t *testing.T) {
 	})
 }
 
-func TestCensusRecountsJobsStoredAtTheStartOfAPass(t *testing.T) {
+func TestHeavy_CensusRecountsJobsStoredAtTheStartOfAPass(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		const jobs = censusAdded + 2*core.MaxSurvey
 		c.PutUsers(censusAdded, jobs)

@@ -16,7 +16,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
-func TestSlowDownstreamJobLosesNoRuns(t *testing.T) {
+func TestHeavy_SlowDownstreamJobLosesNoRuns(t *testing.T) {
 	clustertest.WithPods(t, 2, clustertest.SlowJob("slow", 200*time.Millisecond), func(_ *testing.T, c *clustertest.Cluster) {
 		c.Put(clustertest.Manual("slow"), clustertest.Manual("fast"))
 		c.BackfillDays(clustertest.Manual(strings.Repeat("x", 200), "slow", "fast"), 300)

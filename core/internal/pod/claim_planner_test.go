@@ -24,7 +24,7 @@ func slowDisk(each time.Duration) faultstore.Rule {
 
 // One slow commit makes pods claim earlier, but must not shrink their batches. Otherwise a store
 // that was slow once would receive many times more batches until the measurement expires.
-func TestSlowCommitsKeepClaimsBatched(t *testing.T) {
+func TestHeavy_SlowCommitsKeepClaimsBatched(t *testing.T) {
 	for _, stall := range []time.Duration{5 * time.Millisecond, 60 * time.Millisecond, 95 * time.Millisecond, 300 * time.Millisecond, 1200 * time.Millisecond} {
 		t.Run(stall.String(), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) { slowOnce(t, stall) })

@@ -13,7 +13,7 @@ import (
 
 // No pod is declared dead because of a store outage, however long it lasts. A run therefore
 // continues and its outcome is recorded, unless the job's disconnect policy cancels it.
-func TestLongRunDuringStoreOutage(t *testing.T) {
+func TestHeavy_LongRunDuringStoreOutage(t *testing.T) {
 	tests := []struct {
 		name   string
 		away   time.Duration
@@ -77,7 +77,7 @@ func TestLongRunDuringStoreOutage(t *testing.T) {
 
 // The other pods declare a partitioned pod dead. Its run continues until the pod learns that the
 // run was taken over. If the run was only recorded as lost, its real outcome replaces "lost".
-func TestLongRunOnPartitionedPod(t *testing.T) {
+func TestHeavy_LongRunOnPartitionedPod(t *testing.T) {
 	tests := []struct {
 		name    string
 		ends    time.Duration // when the run ends, measured from the start of the 30 s partition

@@ -13,7 +13,7 @@ import (
 
 // A drain delays no run. The draining pod keeps claiming until the handoff time, at which the other
 // pods take over its share.
-func TestDrainDelaysNothing(t *testing.T) {
+func TestHeavy_DrainDelaysNothing(t *testing.T) {
 	for i := range 5 {
 		after := time.Duration(i) * 200 * time.Millisecond // offset within the one-second bucket
 		t.Run(after.String(), func(t *testing.T) {

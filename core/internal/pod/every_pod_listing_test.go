@@ -121,9 +121,9 @@ func TestRequestedRunWaitsForTheSessions(t *testing.T) {
 	})
 }
 
-// TestRequestedRunsReachBusyPods requests runs faster than a pod can list the sessions, while slow
-// tasks compete for every worker.
-func TestRequestedRunsReachBusyPods(t *testing.T) {
+// TestHeavy_RequestedRunsReachBusyPods requests runs faster than a pod can list the sessions, while
+// slow tasks compete for every worker.
+func TestHeavy_RequestedRunsReachBusyPods(t *testing.T) {
 	for _, overlap := range []core.Overlap{core.OverlapSkip, core.OverlapAllow} {
 		t.Run(fmt.Sprint(overlap), func(t *testing.T) {
 			clustertest.WithDistantPods(t, 3, 2, func(_ *testing.T, c *clustertest.Cluster) {

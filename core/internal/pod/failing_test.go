@@ -141,7 +141,7 @@ func TestRepairedPodTakesRetriesWhileTheOthersAreBusy(t *testing.T) {
 	})
 }
 
-func TestFailingPodLeavesJobsToBusyPods(t *testing.T) {
+func TestHeavy_FailingPodLeavesJobsToBusyPods(t *testing.T) {
 	const n, trials = 100, 8
 	calls := runBesideBusyPods(t, n, 700*time.Millisecond, core.Misfire{})
 	if calls["[a]"]+calls["[b]"]+calls["[broken]"] != n || calls["[broken]"] > trials {
@@ -150,7 +150,7 @@ func TestFailingPodLeavesJobsToBusyPods(t *testing.T) {
 }
 
 // The healthy pods are full while the jobs are due, so the broken pod must claim each job in time.
-func TestFailingPodCausesNoMisfire(t *testing.T) {
+func TestHeavy_FailingPodCausesNoMisfire(t *testing.T) {
 	const n = 40
 	for _, after := range []time.Duration{200 * time.Millisecond, 400 * time.Millisecond, time.Second, 2 * time.Second} {
 		calls := runBesideBusyPods(t, n, 30*time.Second, core.Misfire{Mode: core.MisfireSkip, After: after})

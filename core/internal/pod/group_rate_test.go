@@ -26,7 +26,7 @@ func checkRate(c *clustertest.Cluster, rate core.Rate) {
 	}
 }
 
-func TestGroupRateIsReachedAndNeverExceeded(t *testing.T) {
+func TestHeavy_GroupRateIsReachedAndNeverExceeded(t *testing.T) {
 	for _, test := range []struct {
 		rate core.Rate
 		took time.Duration
@@ -56,7 +56,7 @@ func TestGroupRateIsReachedAndNeverExceeded(t *testing.T) {
 	}
 }
 
-func TestGroupRateCoversRecurringJobsAndRetries(t *testing.T) {
+func TestHeavy_GroupRateCoversRecurringJobsAndRetries(t *testing.T) {
 	clustertest.WithPods(t, 2, func(_ context.Context, run core.Run) error {
 		if run.Attempt == 1 {
 			return core.Snooze(time.Second)

@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-func TestSnoozeUsesNoRetry(t *testing.T) {
+func TestHeavy_SnoozeUsesNoRetry(t *testing.T) {
 	const snoozes = 25 // more than the attempts that a record keeps
 	clustertest.WithPods(t, 2, func(_ context.Context, run core.Run) error {
 		if run.Attempt == 1 || run.Attempt > 1+snoozes {
@@ -52,7 +52,7 @@ func TestSnoozeOfADeletedJobEndsTheRun(t *testing.T) {
 	})
 }
 
-func TestLastSuccessOutlivesFailuresAndBackfills(t *testing.T) {
+func TestHeavy_LastSuccessOutlivesFailuresAndBackfills(t *testing.T) {
 	for name, job := range map[string]core.Job{"default": {}, "no history": {Keep: -1}, "every pod": {EveryPod: "all"}} {
 		t.Run(name, func(t *testing.T) {
 			var broken atomic.Bool

@@ -14,7 +14,7 @@ import (
 
 // Jobs that fire every second complete just as the pods prefetch the next bucket. Exactly one pod
 // must hold each entry. Two holders would cause a conflict, and no holder would make the run late.
-func TestOnePodHasEachEntry(t *testing.T) {
+func TestHeavy_OnePodHasEachEntry(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		var stops []context.CancelFunc

@@ -78,9 +78,9 @@ func startTimes(runs []clustertest.Execution, origin time.Time) (times []string)
 	return times
 }
 
-// TestJobKeepsItsPrecedenceDuringWrites frees a worker before, during and after each kind of write
-// that a due job can be waiting for.
-func TestJobKeepsItsPrecedenceDuringWrites(t *testing.T) {
+// TestHeavy_JobKeepsItsPrecedenceDuringWrites frees a worker before, during and after each kind of
+// write that a due job can be waiting for.
+func TestHeavy_JobKeepsItsPrecedenceDuringWrites(t *testing.T) {
 	const (
 		atOnce = -time.Second
 		early  = -500 * time.Millisecond

@@ -13,8 +13,8 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-// TestBusyScheduleStarvesNoRun uses jobs that are due again whenever a worker becomes free.
-func TestBusyScheduleStarvesNoRun(t *testing.T) {
+// TestHeavy_BusyScheduleStarvesNoRun uses jobs that are due again whenever a worker becomes free.
+func TestHeavy_BusyScheduleStarvesNoRun(t *testing.T) {
 	for name, job := range map[string]core.Job{
 		"skip":            {},
 		"queue":           {Overlap: core.OverlapQueue},

@@ -14,7 +14,7 @@ import (
 
 // A pod has resent a run's result without a response, and another pod has taken the run over. The
 // claim is gone in both cases, but the first pod must not conclude that its result was stored.
-func TestResentResultAfterATakeoverIsRefused(t *testing.T) {
+func TestHeavy_ResentResultAfterATakeoverIsRefused(t *testing.T) {
 	for name, rerunTakes := range map[string]time.Duration{"during the rerun": 10 * time.Minute, "after the rerun": time.Second} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {

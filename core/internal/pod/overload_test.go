@@ -116,8 +116,9 @@ func triggersRun(c *clustertest.Cluster, id string) int {
 	return len(fires)
 }
 
-// TestOverloadStarvesNoOverlappingRun requests a run of a job that keeps running on the only pod.
-func TestOverloadStarvesNoOverlappingRun(t *testing.T) {
+// TestHeavy_OverloadStarvesNoOverlappingRun requests a run of a job that keeps running on the only
+// pod.
+func TestHeavy_OverloadStarvesNoOverlappingRun(t *testing.T) {
 	for length, jobs := range map[time.Duration]int{2500 * time.Millisecond: 11, 50 * time.Millisecond: 50} {
 		for _, kind := range []string{"manual", "grouped", "backfill"} {
 			t.Run(fmt.Sprint(kind, "/", length), func(t *testing.T) {

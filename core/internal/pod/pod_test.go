@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-func TestFourPodsShareTheWork(t *testing.T) {
+func TestHeavy_FourPodsShareTheWork(t *testing.T) {
 	for _, spread := range []bool{false, true} {
 		bubble.Test(t, func(t *testing.T) {
 			c := clustertest.New(t)

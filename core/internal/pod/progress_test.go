@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
-func TestTasksWithoutAGroupRunBesideManyGroups(t *testing.T) { testBesideManyGroups(t, 2000) }
+func TestHeavy_TasksWithoutAGroupRunBesideManyGroups(t *testing.T) { testBesideManyGroups(t, 2000) }
 
 func TestRelease_TasksWithoutAGroupRunBesideMoreGroupsThanAPodTracks(t *testing.T) {
 	testBesideManyGroups(t, 100_000)

@@ -46,7 +46,7 @@ func TestHeavy_QueueRateIsReachedAndNeverExceeded(t *testing.T) {
 	}
 }
 
-func TestSmallTenantStartsBesideCampaign(t *testing.T) {
+func TestHeavy_SmallTenantStartsBesideCampaign(t *testing.T) {
 	for _, per := range []time.Duration{time.Second, time.Minute} {
 		t.Run(per.String(), func(t *testing.T) {
 			clustertest.WithDistantPods(t, 3, 8, func(t *testing.T, c *clustertest.Cluster) {
@@ -146,7 +146,7 @@ func TestLowerQueueRateStartsNewWindow(t *testing.T) {
 	})
 }
 
-func TestQueueRateSurvivesBusyAndDeadPods(t *testing.T) {
+func TestHeavy_QueueRateSurvivesBusyAndDeadPods(t *testing.T) {
 	for _, starts := range []int{1, 50} {
 		t.Run(fmt.Sprint(starts), func(t *testing.T) {
 			clustertest.WithDistantPods(t, 4, 1, func(t *testing.T, c *clustertest.Cluster) {

@@ -51,7 +51,7 @@ func jobRecords(c *clustertest.Cluster) int {
 	return len(recs)
 }
 
-func TestDeleteInAFullStore(t *testing.T) {
+func TestHeavy_DeleteInAFullStore(t *testing.T) {
 	withQuota(t, func(c *clustertest.Cluster, full *atomic.Bool) {
 		c.Put(
 			core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second)},

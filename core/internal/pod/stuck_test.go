@@ -158,7 +158,7 @@ func TestHeavy_HungPodDoesNotStopTheTasksOfAGroup(t *testing.T) {
 }
 
 // Most of the jobs are parked in the lanes of their groups.
-func TestHungPodDoesNotStopTheJobsOfAGroup(t *testing.T) {
+func TestHeavy_HungPodDoesNotStopTheJobsOfAGroup(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		defer c.StopAll()

@@ -171,7 +171,7 @@ func TestLastAttemptPausesOnlyOnePod(t *testing.T) {
 }
 
 // Each attempt of the snoozing task first waits for the running tasks, of which every tenth is long.
-func TestSnoozingSuspectDoesNotStallItsPod(t *testing.T) {
+func TestHeavy_SnoozingSuspectDoesNotStallItsPod(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		snoozer := enqueueCopies(c, 1, core.Task{ID: "snoozer", Priority: 1})[0]
 		for range crashesToLose - 1 {

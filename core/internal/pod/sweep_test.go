@@ -51,7 +51,7 @@ func TestOverdueIsFoundAfterAnOutage(t *testing.T) {
 
 // A pod whose slots are all occupied by long runs must not claim work that other pods have capacity
 // for, even if it has just finished many short runs.
-func TestLongRunsHoldUpFewOthers(t *testing.T) {
+func TestHeavy_LongRunsHoldUpFewOthers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		var pods []*clustertest.Pod
