@@ -3,7 +3,6 @@
 version: "2"
 
 run:
-  timeout: 30m # CI runs the linters at the lowest priority
   build-tags: [belfrysim]
 
 linters:
