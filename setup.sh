@@ -20,7 +20,7 @@ readonly for_race=(gcc:gcc '/usr/include/stdio.h|/usr/include/*/stdio.h|/Library
 readonly for_ci=(
 	git:git tar:tar shellcheck:shellcheck systemd-analyze:systemd
 	unshare:util-linux mount:mount mkfs.ext4:e2fsprogs
-	zsh:zsh fish:fish 'chromium|chromium-browser|google-chrome:chromium'
+	zsh:zsh fish:fish 'chromium-headless-shell|chromium|chromium-browser|google-chrome:chromium-headless-shell'
 	curl:curl debootstrap:debootstrap redis-cli:redis-tools docker:docker.io
 	'docker-compose|/usr/libexec/docker/cli-plugins/docker-compose|/usr/lib/docker/cli-plugins/docker-compose:docker-compose'
 )

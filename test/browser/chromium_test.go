@@ -42,7 +42,8 @@ func TestMain(m *testing.M) {
 func findBrowser(t *testing.T) string {
 	t.Helper()
 	proctest.SkipIfShort(t, "runs Chromium")
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
+	// The headless shell comes first, because the tests need less than half the CPU time with it.
+	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path
 		}
