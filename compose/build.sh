@@ -7,9 +7,10 @@
 #   COMPOSE              the Compose command; default: `docker compose` if available, otherwise `docker-compose`
 #   BELFRY_BUILD_FLAGS   flags for `compose build`, such as --no-cache
 #
-# Each test calls this script, and Docker's cache makes a second call quick. If the tests will share
-# the machine with other work, call it beforehand. Linux can give all containers together the CPU
-# share of a single thread, which makes the build many times slower on a busy machine.
+# The four-pod and migration tests call this script, and Docker's cache makes a second call quick.
+# If the tests will share the machine with other work, call the script beforehand. Linux can give
+# all containers together the CPU share of a single thread, which makes the build many times slower
+# on a busy machine.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . internal/progress.sh
