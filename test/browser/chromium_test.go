@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -48,10 +46,7 @@ func findBrowser(t *testing.T) string {
 			return path
 		}
 	}
-	if slices.Contains(strings.Split(os.Getenv("BELFRY_REQUIRE"), ","), "browser") {
-		t.Fatal("Chromium is required (BELFRY_REQUIRE) and not on the PATH: ./setup.sh --ci installs it")
-	}
-	t.Skip("NOT TESTED: no Chromium (BELFRY_REQUIRE=browser makes this a failure)")
+	proctest.Missing(t, "browser", "Chromium is not on the PATH; ./setup.sh --ci installs it")
 	return ""
 }
 

@@ -3,7 +3,6 @@ package importer
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -13,6 +12,8 @@ import (
 	"time"
 
 	robfig "github.com/robfig/cron/v3"
+
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
 // A generator produces schedules from a fixed seed.
@@ -120,10 +121,7 @@ func compareCalendar(t *testing.T, text string, base time.Time, answer string) {
 func analyzeCalendars(t *testing.T, base time.Time, texts []string) []string {
 	t.Helper()
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		if slices.Contains(strings.Split(os.Getenv("BELFRY_REQUIRE"), ","), "systemd") {
-			t.Fatal("systemd-analyze is required (BELFRY_REQUIRE); ./setup.sh --ci installs it")
-		}
-		t.Skip("NOT TESTED: no systemd-analyze (BELFRY_REQUIRE=systemd makes this a failure)")
+		proctest.Missing(t, "systemd", "systemd-analyze is not on the PATH; ./setup.sh --ci installs it")
 	}
 	args := []string{"calendar", fmt.Sprint("--iterations=", iterations), fmt.Sprint("--base-time=@", base.Unix())}
 	cmd := exec.CommandContext(t.Context(), "systemd-analyze", append(args, texts...)...)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
 // Tests of hung or full disks use a real file system on a loop-mounted image. Mounting requires
@@ -17,11 +19,11 @@ import (
 func MountDisk(t *testing.T, mib int64) (dir string) {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		skipWithoutRoot(t, "mounting requires root")
+		proctest.Missing(t, "root", "mounting requires root")
 	}
 	for _, tool := range []string{"mkfs.ext4", "mount", "umount", "fsfreeze"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			skipWithoutRoot(t, err.Error())
+			proctest.Missing(t, "root", err.Error())
 		}
 	}
 	base := t.TempDir()
@@ -43,7 +45,7 @@ func MountDisk(t *testing.T, mib int64) (dir string) {
 		t.Fatal(err)
 	}
 	if err := Run("mount", "-o", "loop", image, dir); err != nil {
-		skipWithoutRoot(t, err.Error())
+		proctest.Missing(t, "root", err.Error())
 	}
 	t.Cleanup(func() {
 		if err := Run("umount", dir); err != nil {
@@ -60,7 +62,7 @@ func MountDisk(t *testing.T, mib int64) (dir string) {
 func Freeze(t *testing.T, dir string) (thaw func()) {
 	t.Helper()
 	if err := Run("fsfreeze", "-f", dir); err != nil {
-		skipWithoutRoot(t, err.Error())
+		proctest.Missing(t, "root", err.Error())
 	}
 	frozen := true
 	thaw = func() {
@@ -83,14 +85,4 @@ func Run(name string, args ...string) error {
 		return fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, strings.TrimSpace(string(out)))
 	}
 	return nil
-}
-
-func skipWithoutRoot(t *testing.T, why string) {
-	t.Helper()
-	for name := range strings.SplitSeq(os.Getenv("BELFRY_REQUIRE"), ",") {
-		if strings.TrimSpace(name) == "root" {
-			t.Fatalf("BELFRY_REQUIRE requires the tests that mount disks as root: %s", why)
-		}
-	}
-	t.Skipf("NOT TESTED: %s (BELFRY_REQUIRE=root makes this a failure)", why)
 }
