@@ -165,10 +165,11 @@ func withPort(addr string, opened net.Addr) string {
 // voter of a new cluster.
 func (n *node) start(bootstrap bool) error { //nolint:revive // the result of discoverCluster
 	trans := hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
-		Stream: redirectingStream{n.stream, &n.moved}, MaxPool: transportPool, MaxRPCsInFlight: 1, Timeout: n.settings.Timeout, Logger: hclogger{n.log},
+		Stream: redirectingStream{n.stream, &n.moved}, MaxPool: transportPool, Timeout: n.settings.Timeout, Logger: hclogger{n.log},
 	})
 	wrapped := transport.New(trans, n.logStore(), transport.Member{
-		IsLeaderOf: n.replicatesTo, CurrentTerm: n.currentTerm, CommitIndex: n.commitIndex, AppliedIndex: n.appliedIndex,
+		IsLeaderOf: n.replicatesTo, IsCandidate: n.isCandidate,
+		CurrentTerm: n.currentTerm, CommitIndex: n.commitIndex, AppliedIndex: n.appliedIndex,
 	})
 	r, err := hraft.NewRaft(n.config(), n.raftFSM(), wrapped.LogStore(), n.disk.StableStore(), n.disk.SnapshotStore(), wrapped)
 	if err != nil {
@@ -184,6 +185,7 @@ func (n *node) start(bootstrap bool) error { //nolint:revive // the result of di
 		n.log.Info("cluster bootstrapped", slog.String("cluster", n.disk.Identity().Cluster))
 	}
 	close(n.started)
+	wrapped.Start()
 	n.watchLeadership()
 	n.tasks.Go(func() { n.disk.RunCompaction(n.ctx, r, n.fsm.TakeSnapshotRequest) })
 	n.tasks.Go(func() { n.keepJoined(n.ctx) })
@@ -286,6 +288,9 @@ func (n *node) currentTerm() uint64 {
 	}
 	return n.raft.CurrentTerm()
 }
+
+// isCandidate reports whether this member is holding an election. Raft must have started.
+func (n *node) isCandidate() bool { return n.raft.State() == hraft.Candidate }
 
 // commitIndex returns Raft's commit index, or 0 if Raft has not started.
 func (n *node) commitIndex() uint64 {

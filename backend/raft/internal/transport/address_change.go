@@ -55,6 +55,9 @@ func (t *Transport) awaitAddressChange(id hraft.ServerID) {
 
 // InstallSnapshot sends a snapshot to a follower, and holds back the reply during an address change.
 func (t *Transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddress, args *hraft.InstallSnapshotRequest, resp *hraft.InstallSnapshotResponse, data io.Reader) error {
+	if err := t.checkTerm(args.Term); err != nil {
+		return err
+	}
 	defer t.awaitAddressChange(id)
 	return t.NetworkTransport.InstallSnapshot(id, target, args, resp, data) //nolint:wrapcheck // passed through to Raft
 }

@@ -21,10 +21,8 @@ func TestRepliesWaitForAddressChange(t *testing.T) {
 		return r.leader.AppendEntries("follower", followerAddr, appendRequest(2, 0, 0, 0), &hraft.AppendEntriesResponse{})
 	}
 	staleSnapshot := func(r *pushRig) error {
-		if err := heartbeat(r); err != nil { // takes the follower to term 2
-			return err
-		}
-		request := &hraft.InstallSnapshotRequest{ProtocolVersion: hraft.ProtocolVersionMax, Term: 1}
+		r.replicate(appendRequest(3, 0, 0, 0)) // takes the follower to term 3
+		request := &hraft.InstallSnapshotRequest{ProtocolVersion: hraft.ProtocolVersionMax, Term: 2}
 		return r.leader.InstallSnapshot("follower", followerAddr, request, &hraft.InstallSnapshotResponse{}, strings.NewReader(""))
 	}
 

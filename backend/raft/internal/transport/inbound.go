@@ -43,6 +43,10 @@ func unanswered(command any) hraft.RPC {
 	return hraft.RPC{Command: command, RespChan: make(chan hraft.RPCResponse, 1)}
 }
 
+// Start begins to pass requests to the main loop. The caller must wait until Raft has started,
+// because the transport compares each request with the state that Raft has restored.
+func (t *Transport) Start() { go t.dispatch() }
+
 // dispatch passes heartbeats and all other requests to the main loop, until the transport is closed.
 func (t *Transport) dispatch() {
 	for {
@@ -50,10 +54,13 @@ func (t *Transport) dispatch() {
 		case rpc := <-t.NetworkTransport.Consumer():
 			switch request := rpc.Command.(type) {
 			case *hraft.InstallSnapshotRequest:
-				t.installSnapshot(rpc, request)
+				t.receiveSnapshot(rpc, request)
 			case *hraft.AppendEntriesRequest:
 				t.skipCompacted(request)
 				t.deliver(rpc)
+			case *hraft.TimeoutNowRequest: // the next request must find the member a candidate
+				response := t.call(rpc)
+				rpc.Respond(response.Response, response.Error)
 			default:
 				t.deliver(rpc)
 			}
@@ -67,9 +74,25 @@ func (t *Transport) dispatch() {
 
 // deliver waits until the main loop takes the request, or until the transport is closed.
 func (t *Transport) deliver(rpc hraft.RPC) {
+	if t.member.IsCandidate() {
+		rpc.Command = withoutLeader(rpc.Command)
+	}
 	select {
 	case t.requests <- rpc:
 	case <-t.closed:
+	}
+}
+
+// call delivers a request and returns the main loop's response, which the sender does not receive.
+func (t *Transport) call(rpc hraft.RPC) hraft.RPCResponse {
+	responses := make(chan hraft.RPCResponse, 1)
+	rpc.RespChan = responses
+	t.deliver(rpc)
+	select {
+	case response := <-responses:
+		return response
+	case <-t.closed:
+		return hraft.RPCResponse{Error: hraft.ErrTransportShutdown}
 	}
 }
 

@@ -17,14 +17,7 @@ import (
 // installSnapshot passes an InstallSnapshot request to the main loop. If the log is empty
 // afterwards, it resets Raft's view of the log before any other request can append to it.
 func (t *Transport) installSnapshot(rpc hraft.RPC, install *hraft.InstallSnapshotRequest) {
-	responses := make(chan hraft.RPCResponse, 1)
-	t.deliver(hraft.RPC{Command: install, Reader: rpc.Reader, RespChan: responses})
-	var response hraft.RPCResponse
-	select {
-	case response = <-responses:
-	case <-t.closed:
-		return
-	}
+	response := t.call(rpc)
 	if result, ok := response.Response.(*hraft.InstallSnapshotResponse); ok && result.Success && t.logIsEmpty() {
 		t.deliver(unanswered(&hraft.AppendEntriesRequest{
 			RPCHeader: install.RPCHeader,

@@ -23,9 +23,9 @@ const leaderCheckInterval = 500 * time.Millisecond
 // A Transport wraps the transport of hashicorp/raft. It splits large AppendEntries requests into
 // several RPCs. It returns at most one replication error while a follower is unreachable, because
 // each error doubles the library's backoff, up to ten seconds. It also passes all incoming requests
-// to Raft's main loop (see inbound.go, log_reset.go and compacted_log.go), pushes the commit
-// index to followers (see commit_push.go), and holds back a follower's replies while its address
-// changes (see address_change.go).
+// to Raft's main loop (see inbound.go and the files that it calls), refuses the requests of a
+// deposed leader (see ended_term.go), pushes the commit index to followers (see commit_push.go),
+// and holds back a follower's replies while its address changes (see address_change.go).
 type Transport struct {
 	*hraft.NetworkTransport
 
@@ -48,13 +48,14 @@ type Transport struct {
 // A Member gives a Transport access to the state of the local Raft instance.
 type Member struct {
 	IsLeaderOf   func(hraft.ServerID) bool // reports whether this member is still the leader of another
+	IsCandidate  func() bool               // called only after Start
 	CurrentTerm  func() uint64             // returns 0 until Raft has started
 	CommitIndex  func() uint64             // returns 0 until Raft has started
 	AppliedIndex func() uint64             // returns 0 until Raft has started
 }
 
 // New wraps a transport of hashicorp/raft for the member whose log is logs. The Transport must be
-// closed.
+// started and closed.
 func New(inner *hraft.NetworkTransport, logs hraft.LogStore, member Member) *Transport {
 	t := &Transport{
 		NetworkTransport: inner,
@@ -68,7 +69,6 @@ func New(inner *hraft.NetworkTransport, logs hraft.LogStore, member Member) *Tra
 		unreachable:      map[hraft.ServerID]chan struct{}{},
 	}
 	t.pusher = newCommitPusher(member, t.sendPush)
-	go t.dispatch()
 	return t
 }
 
@@ -79,6 +79,9 @@ type sendProgress struct{ term, index uint64 }
 // other failed request blocks until the follower is reachable again or this member stops being its
 // leader. Except for a heartbeat, no request returns while the follower's address changes.
 func (t *Transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
+	if err := t.checkTerm(args.Term); err != nil {
+		return err
+	}
 	heartbeat := len(args.Entries) == 0 && args.PrevLogEntry == 0
 	if !heartbeat {
 		t.pusher.suspend(id)
@@ -96,6 +99,12 @@ func (t *Transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 		t.waitReachable(id)
 	}
 	return err
+}
+
+// AppendEntriesPipeline declines, so that every request passes through AppendEntries. With a
+// pipeline, a follower could also fall behind during a disk stall and never catch up.
+func (t *Transport) AppendEntriesPipeline(hraft.ServerID, hraft.ServerAddress) (hraft.AppendPipeline, error) {
+	return nil, hraft.ErrPipelineReplicationNotSupported
 }
 
 // MatchIndex returns the index up to which a follower has acknowledged this leader's log in the
