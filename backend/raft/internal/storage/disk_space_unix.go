@@ -14,8 +14,13 @@ func statDiskSpace(dir string) (size, free int64) {
 	if err := syscall.Statfs(dir, &fs); err != nil {
 		return 0, 0
 	}
-	block := int64(fs.Bsize)                                  //nolint:unconvert // the type differs between platforms
-	return int64(fs.Blocks) * block, int64(fs.Bavail) * block //nolint:gosec // disk sizes fit in an int64
+	return spaceOf(&fs)
+}
+
+// spaceOf converts the block counts of a file system to bytes.
+func spaceOf(fs *syscall.Statfs_t) (size, free int64) {
+	unit := blockUnit(fs)
+	return int64(fs.Blocks) * unit, int64(fs.Bavail) * unit //nolint:gosec // disk sizes fit in an int64
 }
 
 // allocatedBytes returns the space that a file takes, which is less than its size if it is sparse.
