@@ -147,7 +147,10 @@ func (m *Mail) client() (*gomail.Client, error) {
 		options = append(options, gomail.WithPort(port))
 	}
 	if m.Password != "" {
-		options = append(options, gomail.WithSMTPAuth(gomail.SMTPAuthAutoDiscover), gomail.WithUsername(m.User), gomail.WithPassword(m.Password))
+		// TLS protects the password. The challenge-response mechanisms come last, because servers
+		// offer them even if they store a password hash with which they cannot verify the response.
+		mechanism := gomail.WithOpportunisticSMTPAuth(gomail.SMTPAuthPlain, gomail.SMTPAuthLogin)
+		options = append(options, mechanism, gomail.WithUsername(m.User), gomail.WithPassword(m.Password))
 	}
 	config, err := m.tlsConfig(u.Hostname())
 	if err != nil {
