@@ -292,7 +292,7 @@ func TestMessageShowsTheEndOfTheOutput(t *testing.T) {
 	t.Parallel()
 	for _, before := range []string{"", strings.Repeat(strings.Repeat("x", 500)+"\n", 30)} {
 		output := endOfOutput(&core.Outcome{Output: before + "@everyone disk full\ncleaning up\n"})
-		text := format{escape: breakMentions}.text([]Notice{{Job: "j", Kind: Failing, Output: output}}, 0)
+		text := format{escape: disableMarkup}.text([]Notice{{Job: "j", Kind: Failing, Output: output}}, 0)
 		if !strings.HasSuffix(text, "\n    @\u200beveryone disk full\n    cleaning up") || len(output) > maxOutputBytes {
 			t.Errorf("got %q", text)
 		}

@@ -62,7 +62,8 @@ type Receiver struct {
 	// the whole message is sent as JSON.
 	//
 	// The template uses text/template syntax and receives a [Message] as its data. It can call the
-	// "json" function to encode a value as JSON, as in {{json .Text}}.
+	// "json" function to encode a value as JSON, as in {{json .Text}}. Mentions and disguised links
+	// in the text are disabled, and a value inside a JSON string is escaped.
 	Body string `yaml:"body"`
 
 	// Type selects a built-in request format for the webhook. The valid values are "slack",

@@ -74,7 +74,7 @@ func TestRelease_ThousandFailuresReachBuiltInTypes(t *testing.T) {
 			r.drain()
 			f.wantJobs(r.jobs, "/slack", "/discord", "/ntfy", "/pagerduty", "ops@example.com")
 		}
-		f.wantText("/slack", "&lt;!channel&gt; @everyone **disk** &amp;", r.jobs)
+		f.wantText("/slack", "&lt;!channel&gt; @\u200beveryone **disk** &amp;", r.jobs)
 		f.wantText("/discord", `\*\*disk\*\*`, r.jobs)
 		f.wantText("/ntfy", noisyError, r.jobs)
 		r.must(r.s.Delete(r.t.Context(), "job-7"))

@@ -2,8 +2,6 @@ package notify
 
 import (
 	"net/http"
-	"net/url"
-	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -23,7 +21,7 @@ type format struct {
 	// message to be split.
 	maxText int
 
-	escape  func(string) string // applied to job IDs, errors and remedies
+	escape  func(string) string // see [format.escaped]; nil if the receiver interprets no markup
 	body    func(*Receiver, *Message) ([]byte, error)
 	prepare func(*http.Request, *Message)
 }
@@ -35,33 +33,32 @@ func (r *Receiver) format() format {
 	case r.Mail != nil:
 		return format{maxText: maxMailText}
 	case strings.Contains(r.Body, ".Text"): // the service is unknown, so the lowest limit applies
-		return format{maxText: maxDiscordText, escape: breakMentions}
+		return format{maxText: maxDiscordText, escape: disableMarkup}
 	}
-	return format{}
+	return format{escape: disableMarkup}
 }
 
-// mention matches the mentions of Slack, Discord and compatible chat services.
-var mention = regexp.MustCompile(`<!(channel|here|everyone|group|subteam)|<@|@(everyone|here|channel|all)\b`)
-
-// breakMentions inserts a zero-width space into each mention.
-func breakMentions(text string) string {
-	return mention.ReplaceAllStringFunc(text, func(s string) string { return s[:1] + "\u200b" + s[1:] })
+// escaped returns the notices with their free text escaped. Links stay intact.
+func (f format) escaped(notices []Notice) []Notice {
+	if f.escape == nil {
+		return notices
+	}
+	notices = slices.Clone(notices)
+	for i := range notices {
+		n := &notices[i]
+		n.Job = f.escape(n.Job)
+		n.Problem = f.escape(n.Problem)
+		n.Remedy = f.escape(n.Remedy)
+		n.Output = f.escape(n.Output)
+		n.Description = f.escape(n.Description)
+		n.Runbook = encodeMarkup(n.Runbook)
+	}
+	return notices
 }
 
-// text returns the escaped text that names every job. Links to the dashboard stay intact.
+// text returns the escaped text that names every job.
 func (f format) text(notices []Notice, more int) string {
-	m := Message{Notices: append([]Notice(nil), notices...), More: more}
-	if f.escape != nil {
-		for i := range m.Notices {
-			n := &m.Notices[i]
-			n.Job = f.escape(n.Job)
-			n.Problem = f.escape(n.Problem)
-			n.Remedy = f.escape(n.Remedy)
-			n.Output = f.escape(n.Output)
-			n.Description = f.escape(n.Description)
-			n.Runbook = mention.ReplaceAllStringFunc(n.Runbook, url.QueryEscape)
-		}
-	}
+	m := Message{Notices: f.escaped(notices), More: more}
 	m.Title = titleOf(m.Notices, more)
 	return m.text(len(notices))
 }
@@ -70,9 +67,11 @@ func (f format) text(notices []Notice, more int) string {
 func (r *Receiver) message(notices []Notice, more int) *Message {
 	notices = slices.Clone(notices)
 	new(incidentNames).nameIncidents(notices) // the notices that an older pod has queued have bare names
-	m := messageOf(notices, more)
+	f := r.format()
+	m := messageOf(f.escaped(notices), more)
+	m.Notices = notices // as data, they stay unchanged
 	m.ID = m.idFor(r.Name)
-	if f := r.format(); f.maxText > 0 {
+	if f.maxText > 0 {
 		m.Text = cliptext.To(f.text(notices, more), f.maxText)
 	}
 	return m

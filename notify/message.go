@@ -1,16 +1,12 @@
 package notify
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"text/template"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -283,30 +279,6 @@ func (m *Message) idFor(receiver string) string {
 		fmt.Fprintf(sum, "%q %s %q %d %d\n", n.Job, n.Kind, n.Problem, n.Since.UnixMilli(), n.Detected.UnixMicro())
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:12])
-}
-
-// payload returns the request body or the handler's payload.
-func (r *Receiver) payload(m *Message) ([]byte, error) {
-	if body := r.format().body; body != nil {
-		return body(r, m)
-	}
-	if r.Body == "" {
-		return json.Marshal(m)
-	}
-	t, err := template.New("body").Option("missingkey=error").Funcs(template.FuncMap{"json": quoted}).Parse(r.Body)
-	if err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "template: "))
-	}
-	var b bytes.Buffer
-	if err := t.Execute(&b, m); err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "template: "))
-	}
-	return b.Bytes(), nil
-}
-
-func quoted(v any) (string, error) {
-	b, err := json.Marshal(v)
-	return string(b), err
 }
 
 // sample returns a message for validating and testing receivers.

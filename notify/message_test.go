@@ -13,7 +13,7 @@ func TestAlertShowsItsRemedy(t *testing.T) {
 		"'a~<!channel>'":       {Type: typeNtfy},
 		"'a~&lt;!channel&gt;'": {Type: "slack"},
 		`'a\~\<!channel\>'`:    {Type: "discord"},
-		"'a~<\u200b!channel>'": {Body: "{{json .Text}}"},
+		"'a~‹!channel>'":       {Body: "{{json .Text}}"},
 	} {
 		m := r.message([]Notice{alert}, 0)
 		if want := "backup failed\n  Fix: run belfry task retry " + want + "\n    one\n    two"; m.Text != want {

@@ -58,7 +58,8 @@ func (r *Receiver) checkType(at string, invalid func(field, problem, remedy stri
 
 func escapeSlack(text string) string {
 	text = strings.ReplaceAll(text, "&", "&amp;")
-	return strings.ReplaceAll(strings.ReplaceAll(text, "<", "&lt;"), ">", "&gt;")
+	text = strings.ReplaceAll(strings.ReplaceAll(text, "<", "&lt;"), ">", "&gt;")
+	return disableMarkup(text) // for the services that accept Slack's format, such as Mattermost
 }
 
 func slackBody(_ *Receiver, m *Message) ([]byte, error) {
