@@ -79,6 +79,9 @@ func (n *node) handler() http.Handler {
 	mux.HandleFunc("POST "+pathRemove, serveJSON(n, n.handleRemove))
 	mux.HandleFunc("POST "+pathTransfer, serveJSON(n, n.transferLeadership))
 	mux.HandleFunc("POST "+pathVerify, serveJSON(n, n.writeVerify))
+	if n.settings.isLocal() {
+		return refuseBrowsers(n.settings.Hosts, mux)
+	}
 	return mux
 }
 

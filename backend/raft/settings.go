@@ -22,7 +22,7 @@ type Settings struct {
 	Listen    string // address to listen on; derived from Advertise or Hosts if empty
 	Advertise string // address at which others reach this member; derived from Listen or Hosts if empty
 
-	Secret  string // shared secret of at least 32 bytes from which the TLS key is derived; optional
+	Secret  string // shared secret of at least 32 bytes from which the TLS key is derived; without it or TLSCA, only this account can connect, on loopback
 	TLSCA   string // PEM file with the certificate authorities, for mutual TLS instead of Secret
 	TLSCert string // PEM file with this side's certificate
 	TLSKey  string // PEM file with this side's private key
@@ -61,8 +61,17 @@ type Settings struct {
 	sim     sim               // simulation hooks; empty in normal builds
 }
 
-// security loads the TLS configuration that the settings specify.
+// isLocal reports whether the cluster uses real connections without a secret or certificates.
+func (s *Settings) isLocal() bool {
+	_, tcp := s.network.(transport.TCP)
+	return tcp && s.Secret == "" && s.TLSCA == ""
+}
+
+// security returns the authentication that the settings specify.
 func (s *Settings) security() (transport.Security, error) {
+	if s.isLocal() {
+		return localSecurity()
+	}
 	c := transport.SecurityConfig{
 		Secret: s.Secret, SecondSecret: s.SecondSecret,
 		TLSCA: s.TLSCA, TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSName: s.TLSName, Logger: s.Logger,

@@ -208,8 +208,8 @@ func listenFor(advertise string) string {
 	return net.JoinHostPort("0.0.0.0", port)
 }
 
-// checkExposure rejects a member that is reachable from other machines without authentication.
-// Anyone who could reach its port could run any job.
+// checkExposure rejects a member that is reachable from other machines without a secret or
+// certificates, which are the only way to authenticate those machines.
 func (s *Settings) checkExposure() error {
 	if s.Secret != "" || s.TLSCA != "" {
 		return nil

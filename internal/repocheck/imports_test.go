@@ -106,7 +106,7 @@ func rules() []rule {
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
-			dir: "backend/raft", own: []string{"core", "backend", "internal/base/bytesize", expiry, fsync, membudget, pack, remote, storeurl, table, textfile, topic, watchgap},
+			dir: "backend/raft", own: []string{"core", "backend", "internal/base/bytesize", "internal/localuser", expiry, fsync, membudget, pack, remote, storeurl, table, textfile, topic, watchgap},
 			external: []string{
 				"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog",
 				"go.etcd.io/bbolt", "github.com/klauspost/compress",
@@ -153,6 +153,7 @@ func rules() []rule {
 		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},
+		{dir: "internal/localuser"},
 		{dir: fsync},
 		{dir: "internal/base/bytesize"},
 		{dir: membudget, external: []string{"github.com/KimMachineGun/automemlimit"}},

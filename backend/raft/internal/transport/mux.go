@@ -167,6 +167,11 @@ func (m *Mux) route(raw net.Conn, done func() bool) error {
 		_ = c.Close()
 		return fmt.Errorf("cannot read the first byte of the connection: %w", err)
 	}
+	if m.security.ownerOnly {
+		if err := admitOwner(c, first[0]); err != nil {
+			return err
+		}
+	}
 	_ = c.SetDeadline(time.Time{}) // a failure here also fails the next read
 	to := m.http
 	switch b := first[0]; {
@@ -199,16 +204,22 @@ func (m *Mux) route(raw net.Conn, done func() bool) error {
 func (m *Mux) rejectPlaintext(raw net.Conn, err error) {
 	plain, ok := errors.AsType[tls.RecordHeaderError](err)
 	if ok && plain.Conn != nil {
-		switch b := plain.RecordHeader[0]; {
-		case b == streamByte:
-			_, _ = raw.Write([]byte{byte(statusTLSRequired)}) // best effort
-		case b >= 'A' && b <= 'Z':
-			body, _ := json.Marshal(tlsRequiredError()) //nolint:errchkjson // strings always marshal
-			fmt.Fprintf(raw, "HTTP/1.1 403 %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
-				http.StatusText(http.StatusForbidden), len(body), body)
-		}
+		refuse(raw, plain.RecordHeader[0], tlsRequiredError())
 	}
 	linger(raw)
+}
+
+// refuse tells a plaintext peer that it needs a secret or certificates, in the protocol that the
+// connection's first byte selects. Only HTTP can carry the reason.
+func refuse(c net.Conn, first byte, reason *ResponseError) {
+	switch {
+	case first == streamByte:
+		_, _ = c.Write([]byte{byte(statusTLSRequired)}) // best effort
+	case first >= 'A' && first <= 'Z':
+		body, _ := json.Marshal(reason) //nolint:errchkjson // strings always marshal
+		fmt.Fprintf(c, "HTTP/1.1 %d %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
+			reason.Status, http.StatusText(reason.Status), len(body), body)
+	}
 }
 
 // linger drains and closes a connection, so that the peer can read the last response. Closing with

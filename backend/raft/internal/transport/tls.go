@@ -17,12 +17,14 @@ import (
 )
 
 // A Security holds the mutual TLS configuration, in which both sides must present a certificate.
-// The zero value means plain TCP.
+// The zero value means plain TCP without any check, which is only for networks within a process.
 type Security struct {
 	server *tls.Config
 	client *tls.Config // nil if keys is set, which configures each connection
 	files  *tlsFiles   // nil unless certificate files are used
 	keys   keyring     // nil unless secrets are used
+
+	ownerOnly bool // see OwnerOnly
 }
 
 // SecurityConfig selects how connections are secured: with a shared secret, with certificate files, or not at all.
@@ -66,8 +68,17 @@ func (s Security) accept(raw net.Conn) (net.Conn, error) {
 // cannot fix match [core.ErrRefused] and include a remedy.
 func (s Security) dial(ctx context.Context, n Network, addr string) (net.Conn, error) {
 	raw, err := n.Dial(ctx, addr)
-	if err != nil || s.client == nil && s.keys == nil {
-		return raw, err
+	if err != nil {
+		return nil, err
+	}
+	if s.ownerOnly {
+		if err := checkServerOwner(raw); err != nil {
+			_ = raw.Close()
+			return nil, err
+		}
+	}
+	if s.client == nil && s.keys == nil {
+		return raw, nil
 	}
 	config, err := s.clientFor(addr)
 	if err != nil {
