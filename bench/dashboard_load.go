@@ -2,12 +2,14 @@ package bench
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"text/tabwriter"
@@ -73,21 +75,25 @@ func (r *PagesReport) WriteText(out io.Writer) error {
 }
 
 // serveWeb serves the dashboard on a loopback port until ctx is cancelled. It returns the
-// dashboard's URL.
+// dashboard's sign-in link, which holds a read-only token.
 func (h *host) serveWeb(ctx context.Context, s *core.Scheduler) (string, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", fmt.Errorf("serve the dashboard: %w", err)
 	}
+	token := cryptorand.Text()
 	server := &http.Server{
-		Handler: web.Handler(s, &web.Options{Logger: h.log}), BaseContext: func(net.Listener) context.Context { return ctx }, ReadHeaderTimeout: time.Minute,
+		Handler: web.Handler(s, &web.Options{ReadToken: token, Logger: h.log}), BaseContext: func(net.Listener) context.Context { return ctx }, ReadHeaderTimeout: time.Minute,
 	}
 	h.done.Go(func() { _ = server.Serve(l) }) // Serve returns when the server is closed below
 	context.AfterFunc(ctx, func() { _ = server.Close() })
-	return "http://" + l.Addr().String() + "/", nil
+	return "http://" + l.Addr().String() + "/" + tokenFragment + token, nil
 }
 
 const (
+	// tokenFragment precedes the token in a sign-in link.
+	tokenFragment = "#token="
+
 	// reloadAfter is the longest time that a simulated page stays open before it is reloaded.
 	reloadAfter = 20 * time.Second
 
@@ -98,6 +104,7 @@ const (
 // A browser simulates web browsers that have the dashboard's Now page open.
 type browser struct {
 	base    string
+	token   string
 	client  *http.Client
 	bytes   atomic.Int64
 	lastErr atomic.Pointer[error] // most recent error
@@ -107,7 +114,8 @@ type browser struct {
 // to the report's notes.
 func (r *run) openPages(ctx context.Context) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	v := &browser{base: r.ready[0].Web, client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: MaxPages}}}
+	base, token, _ := strings.Cut(r.ready[0].Web, tokenFragment)
+	v := &browser{base: base, token: token, client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: MaxPages}}}
 	var open sync.WaitGroup
 	for range r.pages {
 		open.Go(func() {
@@ -155,6 +163,7 @@ func (v *browser) get(ctx context.Context, path, accept string) error {
 		return fmt.Errorf("request %s: %w", path, err)
 	}
 	q.Header.Set("Accept", accept)
+	q.Header.Set("Authorization", "Bearer "+v.token)
 	answer, err := v.client.Do(q)
 	if err != nil {
 		return err //nolint:wrapcheck // the error already contains the URL

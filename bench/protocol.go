@@ -73,7 +73,7 @@ type response struct {
 type readyResponse struct {
 	Sessions []string `json:"sessions"`           // in the order of startRequest.Pods
 	GOGC     uint64   `json:"gogc"`               // percent
-	Web      string   `json:"web,omitempty"`      // dashboard URL
+	Web      string   `json:"web,omitempty"`      // the dashboard's sign-in link
 	Tasks    bool     `json:"tasks,omitempty"`    // the pods can submit one-off tasks
 	Deferred bool     `json:"deferred,omitempty"` // the pods wait for a Begin request
 	Dispatch bool     `json:"dispatch,omitempty"` // the host supports the dispatch workloads

@@ -41,7 +41,7 @@ func serveDownStore(t *testing.T, fail func(context.Context) error) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := httptest.NewServer(web.Handler(s, nil))
+	server := httptest.NewServer(web.Handler(s, &web.Options{Trust: func(*http.Request) bool { return true }}))
 	t.Cleanup(server.Close)
 	return server.URL
 }

@@ -43,7 +43,7 @@ func TestTraceReachesTheRequestOfATask(t *testing.T) {
 	defer stop()
 	stopped := make(chan error, 1)
 	go func() { stopped <- s.Run(ctx) }()
-	api := httptest.NewServer(web.Handler(s, &web.Options{Logger: quiet}))
+	api := httptest.NewServer(web.Handler(s, &web.Options{Trust: func(*http.Request) bool { return true }, Logger: quiet}))
 	defer api.Close()
 
 	open := func(context.Context, string) (core.Store, error) { return store.Connect(), nil }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -73,9 +74,9 @@ func TestWhyReadsTheArchive(t *testing.T) {
 		}
 		return err
 	})
-	with := httptest.NewServer(web.Handler(s, &web.Options{Archive: archive.NewFinder(store, nil)}))
+	with := httptest.NewServer(web.Handler(s, &web.Options{Trust: func(*http.Request) bool { return true }, Archive: archive.NewFinder(store, nil)}))
 	defer with.Close()
-	without := httptest.NewServer(web.Handler(s, nil))
+	without := httptest.NewServer(web.Handler(s, &web.Options{Trust: func(*http.Request) bool { return true }}))
 	defer without.Close()
 
 	check := func(backend, want string, flags ...string) {

@@ -85,7 +85,7 @@ func TestTaskContinuesTheTraceOfAnHTTPRequest(t *testing.T) {
 		r.Header.Set("Traceparent", clientParent)
 		r.Header.Set("Tracestate", "vendor=1")
 		w := httptest.NewRecorder()
-		if web.Handler(c.Scheduler, nil).ServeHTTP(w, r); w.Code != http.StatusCreated {
+		if web.Handler(c.Scheduler, &web.Options{Trust: func(*http.Request) bool { return true }}).ServeHTTP(w, r); w.Code != http.StatusCreated {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
 		c.Advance(5 * time.Second)

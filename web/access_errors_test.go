@@ -78,7 +78,7 @@ func (b *fixture) getWithReads(path string, header []string, reads int) (body st
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	other := fixture{t: b.t, handler: Handler(s, &Options{RequireToken: true, Logger: logger})}
+	other := fixture{t: b.t, handler: Handler(s, &Options{Trust: nobody, Logger: logger})}
 	w := other.stream(http.MethodGet, path, "", header)
 	return w.Body.String(), store.left.Load() < 0
 }

@@ -33,7 +33,7 @@ func scopes(yield func(string, core.Grant) bool) {
 func newTeams(t *testing.T) *fixture {
 	t.Helper()
 	advanceTime(time.Hour - 5*time.Second) // simulated time costs no CPU until a pod runs
-	b := newFixture(t, Options{RequireToken: true})
+	b := newFixture(t, Options{Trust: nobody})
 	ctx := core.WithActor(t.Context(), "setup")
 	for team, handler := range map[string]string{"ours": "work", otherTeam: "bad"} {
 		job := hourly(team+"/job", handler)

@@ -12,7 +12,7 @@ import (
 func TestBlockedJoinRespectsScopes(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		b.put(hourly("theirs/unlinked", "work"),
 			core.Job{ID: "ours/report", Handler: "work", Schedule: core.Manual(), Requires: []string{"theirs/unlinked", "theirs/gone", "ours/gone"}})
 		all := b.as("all", core.RoleViewer, core.Grant{})

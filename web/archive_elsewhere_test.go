@@ -24,7 +24,7 @@ func TestLogsLinkToTheirMachines(t *testing.T) {
 		store := memory.New()
 		defer store.Close()
 		client, _ := core.New(store, nil)
-		b := &fixture{t: t, s: client, handler: Handler(client, &Options{Archive: archive.NewFinder(store, nil)})}
+		b := &fixture{t: t, s: client, handler: Handler(client, &Options{Trust: everybody, Archive: archive.NewFinder(store, nil)})}
 		b.put(core.Job{ID: "team/a", Handler: "work", Schedule: core.Manual(), Retry: core.Retry{Max: 2, Delay: time.Minute}})
 		if _, err := client.RunNow(t.Context(), "team/a"); err != nil {
 			t.Fatal(err)

@@ -27,7 +27,7 @@ func TestArchiveRoutes(t *testing.T) {
 		s, _ := core.New(store, &opts)
 		text := strings.Repeat("fine\n", 10_000) + "\x1b[31mERROR\x1b[0m\n"
 		s.Handle("work", func(_ context.Context, run core.Run) error { _, err := fmt.Fprint(run.Output(), text); return err })
-		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Archive: archive.NewFinder(store, nil)})}
+		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody, Archive: archive.NewFinder(store, nil)})}
 		if r := b.send("GET", "/api/v1/runs/team~a/log", ""); r.Code != http.StatusNotFound || !strings.Contains(r.Body.String(), "--archive") {
 			t.Errorf("without an archive: %d %s", r.Code, r.Body)
 		}
@@ -87,7 +87,7 @@ func TestBrokenArchiveBecomesANote(t *testing.T) {
 	store := memory.New()
 	defer store.Close()
 	s, _ := core.New(store, nil)
-	b := &fixture{t: t, s: s, handler: Handler(s, &Options{Archive: partlyBroken{}})}
+	b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody, Archive: partlyBroken{}})}
 	for path, want := range map[string]string{"archived-runs": `"kind":"succeeded"`, "durations": `"succeeded":1`} {
 		got := b.send("GET", "/api/v1/jobs/a/"+path, "").Body.String()
 		if !strings.Contains(got, want) || !strings.Contains(got, `"notes":["an archive could not be read"]`) {

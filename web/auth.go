@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"reflect"
@@ -38,7 +37,7 @@ func unauthenticated(err error) bool {
 
 // errUnknownToken is the same for every wrong secret, so it does not reveal which tokens exist.
 var (
-	errNoToken      = &credentialsError{"the request has no token", "sign in, or send a token in the Authorization header, which a reverse proxy must forward"}
+	errNoToken      = &credentialsError{"the request has no token", "sign in, or send a token in the Authorization header, which a reverse proxy must forward; to get a token, run belfry token create"}
 	errUnknownToken = &credentialsError{"the token is unknown or has been revoked", "use a valid named token, or the token that the server was configured with"}
 	errNoUser       = &credentialsError{"the request has neither a user nor a named token", "sign in at the reverse proxy, and check that it sets the header in --http-user-header"}
 )
@@ -166,25 +165,12 @@ func (a *api) credentials(ctx context.Context, r *http.Request) (user, error) {
 	case o.User != nil:
 		name, write := o.User(r)
 		return user{name: sanitizeName(name), access: everything(write)}, nil
-	case o.Token == "" && o.ReadToken == "" && !o.RequireToken:
-		a.warnIfExposed(ctx)
+	case o.Trust != nil && o.Trust(r):
 		return user{access: everything(true)}, nil
 	case bearer:
 		return a.byToken(ctx, token)
 	}
 	return a.byCookie(ctx, r)
-}
-
-// warnIfExposed logs the first request that a handler without authentication gets over the network.
-func (a *api) warnIfExposed(ctx context.Context) {
-	local, ok := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	if !ok || local.IP.IsLoopback() {
-		return
-	}
-	a.exposed.Do(func() {
-		a.opts.Logger.WarnContext(ctx, "the belfry API accepts requests from the network without authentication; "+
-			"set web.Options.Token, or set web.Options.User if your own middleware authenticates them", slog.String("address", local.String()))
-	})
 }
 
 // byIdentity returns the user that a reverse proxy has authenticated.
@@ -234,8 +220,7 @@ func hostOf(address string) string {
 }
 
 // IsLoopback reports whether address, with or without a port, is localhost or a loopback IP
-// address. A [Handler] that listens on any other address needs a token or an authenticating reverse
-// proxy.
+// address.
 func IsLoopback(address string) bool {
 	host := hostOf(address)
 	ip := net.ParseIP(host)

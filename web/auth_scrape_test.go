@@ -76,7 +76,7 @@ func TestVerifiedTokenReadsMetricsWhileTheStoreIsDown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			bubble.Test(t, func(t *testing.T) {
-				b := newOutageFixture(t, fault, Options{RequireToken: true},
+				b := newOutageFixture(t, fault, Options{Trust: nobody},
 					core.Token{Name: "used"}, core.Token{Name: "unused"}, core.Token{Name: "revoked-here"}, core.Token{Name: "revoked-elsewhere"},
 					core.Token{Name: "expiring", Expires: time.Now().Add(time.Minute)},
 					core.Token{Name: "team", Queues: []string{"mail"}},
@@ -141,7 +141,7 @@ func TestSlowStoreStillRevokesTheTokenOfAScrape(t *testing.T) {
 			time.Sleep(2 * tokenCheckTimeout)
 			c.Err = c.Ctx.Err()
 		}
-		b := newOutageFixture(t, faultstore.Rule{Methods: faultstore.List, Before: slow}, Options{RequireToken: true}, core.Token{Name: "old"})
+		b := newOutageFixture(t, faultstore.Rule{Methods: faultstore.List, Before: slow}, Options{Trust: nobody}, core.Token{Name: "old"})
 		b.wantStatus(http.StatusOK, "/metrics", "old")
 		if err := b.other.RevokeToken(t.Context(), "old"); err != nil {
 			t.Fatal(err)

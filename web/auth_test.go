@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -152,15 +153,25 @@ func TestMetrics(t *testing.T) {
 	})
 }
 
-func TestOpenHandlerWarnsOnceIfExposed(t *testing.T) {
+func TestHandlerRefusesByDefault(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
-		for i, listener := range []string{"127.0.0.1", "192.0.2.1", "192.0.2.1"} {
-			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(listener)})
-			b.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/api/v1/me", http.NoBody))
-			if got, want := strings.Count(b.logged.String(), "without authentication"), min(i, 1); got != want {
-				t.Errorf("%d warnings after request %d, want %d", got, i, want)
+		b.put(hourly("a", "work"))
+		named := b.as("ops", core.RoleAdmin, core.Grant{})
+		for _, opts := range []*Options{nil, {}, {ReadOnly: true}, {Trust: nobody}} {
+			b.handler = Handler(b.s, opts)
+			for request, want := range map[string]int{
+				"GET /api/v1/jobs": 401, "POST /api/v1/jobs/a/runs": 401, "POST /api/v1/rpc/Put": 401, "GET /metrics": 401,
+				"GET /healthz": 200, "GET /": 200,
+			} {
+				method, path, _ := strings.Cut(request, " ")
+				if w := b.send(method, "http://localhost"+path, ""); w.Code != want {
+					t.Errorf("%+v: %s: status %d, want %d", opts, request, w.Code, want)
+				}
+			}
+			if w := b.send("GET", "/api/v1/jobs", "", named...); w.Code != http.StatusOK {
+				t.Errorf("%+v: a named token gets status %d", opts, w.Code)
 			}
 		}
 	})

@@ -14,7 +14,7 @@ import (
 func TestTokenErrorsDiffer(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		secrets := map[string]string{}
 		for _, name := range []string{"expired", "revoked"} {
 			token := core.Token{Name: name, Role: core.RoleViewer, Expires: time.Now().Add(time.Minute)}

@@ -1,7 +1,7 @@
 // Package web provides an HTTP handler for monitoring and managing a belfry cluster. It serves a
 // JSON API, a dashboard, health checks and Prometheus metrics.
 //
-//	mux.Handle("/belfry/", http.StripPrefix("/belfry", web.Handler(scheduler, nil)))
+//	mux.Handle("/belfry/", http.StripPrefix("/belfry", web.Handler(scheduler, &web.Options{Token: token})))
 //
 // The handler works with any [core.Scheduler], including a client that never runs jobs, because all
 // schedulers read the same store. The dashboard uses only relative URLs, so the handler can be
@@ -9,13 +9,13 @@
 //
 // # Authentication
 //
-// By default, anyone who can reach the address has read-write access. Protect the handler in one of
-// these ways:
+// By default, the API and the metrics accept only the named tokens of [core.Scheduler.CreateToken].
+// Admit other clients in one of these ways:
 //
-//   - Listen on a loopback address. The handler then accepts only localhost or a loopback IP
-//     address as the Host.
-//   - Set [Options.Token].
-//   - Put your own authentication in front of the handler, and identify users with [Options.User].
+//   - Set [Options.Token] or [Options.ReadToken].
+//   - Put your own authentication in front of the handler, and identify users with
+//     [Options.Identity] or [Options.User].
+//   - Exempt some requests from authentication with [Options.Trust].
 //
 // # Load on the store
 //

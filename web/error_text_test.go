@@ -19,7 +19,7 @@ func TestErrorsKeepTheirControlCharacters(t *testing.T) {
 		defer store.Close()
 		s, _ := core.New(store, &core.Options{Logger: slog.New(slog.DiscardHandler)})
 		s.Handle("open", func(context.Context, core.Run) error { return errors.New("open a.csv\r: no such file") })
-		b := &fixture{t: t, s: s, handler: Handler(s, nil)}
+		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody})}
 		start := time.Now().UTC().Format(time.RFC3339)
 		b.put(core.Job{ID: "a", Handler: "open", Schedule: core.Every(time.Minute)})
 		// A task whose retry is due is listed as ready, so the retry must stay far beyond the end of the test.

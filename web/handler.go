@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
-	"sync"
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
@@ -15,14 +14,14 @@ import (
 
 // Options configures a [Handler]. A field with its zero value uses the default.
 type Options struct {
-	Token     string   // bearer token for read-write access; without any token, everyone has access
+	Token     string   // bearer token for read-write access; default none
 	ReadToken string   // bearer token for read-only access; default none
 	ReadOnly  bool     // reject all changes
 	Hosts     []string // allowed Host names besides localhost; by default any name, except on a loopback listener without User
 
-	// RequireToken rejects clients without a token even if Token and ReadToken are empty. The named
-	// tokens of [core.Scheduler.CreateToken] are accepted with any options.
-	RequireToken bool
+	// Trust is an optional function that reports whether a request has read-write access without a
+	// token. Other requests need a token. Trust is ignored if Identity or User is set.
+	Trust func(*http.Request) bool
 
 	// Identity is an optional function that returns the authenticated user of a request and the user's
 	// groups. The user gets the access of the tokens that name the user or a group (see [core.Token]).
@@ -85,7 +84,6 @@ type api struct {
 	streams   chan struct{} // semaphore that limits the open streams
 	charts    chan struct{} // semaphore that limits the duration charts that are reading the archive
 	shutdown  shutdownSignals
-	exposed   sync.Once // see warnIfExposed
 }
 
 // maxStreams is the maximum number of open streams. Each stream rereads its resource once a second.
@@ -98,7 +96,8 @@ const maxStreams = 256
 //   - the health checks at /healthz and /readyz
 //   - the Prometheus metrics at /metrics
 //
-// The opts argument may be nil.
+// The API and the metrics refuse every client that opts does not admit, unless the client has a
+// named token (see [core.Scheduler.CreateToken]). The opts argument may be nil.
 func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	a := &api{s: s, streams: make(chan struct{}, maxStreams), charts: make(chan struct{}, maxChartReaders)}
 	if opts != nil {

@@ -22,7 +22,7 @@ func TestRunWithParametersAndFindIt(t *testing.T) {
 		})
 	}
 	belfrytest.Run(t, register, func(t *testing.T, c *belfrytest.Cluster) {
-		b := &fixture{t: t, s: c.Scheduler, handler: Handler(c.Scheduler, &Options{RequireToken: true})}
+		b := &fixture{t: t, s: c.Scheduler, handler: Handler(c.Scheduler, &Options{Trust: nobody})}
 		c.Put(core.Job{ID: "resend", Schedule: core.Manual(), Params: []core.Param{{Name: "id", Type: core.ParamInteger}, {Name: "note"}}})
 		operator := b.as("support", core.RoleOperator, core.Grant{})
 		for body, want := range map[string]string{

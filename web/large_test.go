@@ -74,7 +74,7 @@ func (b *fixture) client() (*fixture, *meteredStore) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	return &fixture{t: b.t, s: s, handler: Handler(s, &Options{Logger: slog.New(slog.DiscardHandler)})}, store
+	return &fixture{t: b.t, s: s, handler: Handler(s, &Options{Trust: everybody, Logger: slog.New(slog.DiscardHandler)})}, store
 }
 
 func userID(i int) string { return fmt.Sprintf("user-%06d", i) }

@@ -34,7 +34,7 @@ func (q *request) authentication() string {
 	bearer := strings.EqualFold(scheme, "Bearer")
 	named := strings.HasPrefix(strings.TrimSpace(token), core.TokenPrefix)
 	proxied := o.Identity != nil || o.User != nil
-	needsToken := o.Token != "" || o.ReadToken != "" || o.RequireToken
+	needsToken := o.Trust == nil || !o.Trust(q.Request)
 	switch {
 	case bearer && (named || needsToken && !proxied):
 		return "bearer"

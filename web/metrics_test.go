@@ -50,7 +50,7 @@ func TestLastSuccessSeriesSurvivesFailures(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		fresh := NewMetrics() // has seen no event, as after a restart
 		fresh.JobLabel = true
-		b.handler = Handler(b.s, &Options{Metrics: fresh})
+		b.handler = Handler(b.s, &Options{Trust: everybody, Metrics: fresh})
 		if at := b.sample(`belfry_job_last_success_timestamp_seconds{belfry_job="job"}`); int64(at) != start.Unix()+1 {
 			t.Errorf("the last success is at %f, want %d", at, start.Unix()+1)
 		}
@@ -98,7 +98,7 @@ func runTwoSlowJobs(t *testing.T, job core.Job, slots int) *fixture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &fixture{t: t, s: s, handler: Handler(s, &Options{Metrics: metrics})}
+	b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody, Metrics: metrics})}
 	for _, id := range []string{"a", "b"} {
 		s.Handle(id, func(ctx context.Context, _ core.Run) error { <-ctx.Done(); return ctx.Err() })
 		job.ID, job.Schedule, job.Timeout = id, core.Every(5*time.Second), 20*time.Second

@@ -49,7 +49,7 @@ func TestOverridesOfGroupsAndQueues(t *testing.T) {
 func TestQueueRateNeedsAnAdminOverRPC(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		for role := core.RoleOperator; role <= core.RoleAdmin; role++ {
 			client := b.remote(b.as(role.String(), role, core.Grant{}))
 			_, setErr := client.SetOverride(t.Context(), core.Override{Queue: "mail", Rate: core.Rate{Starts: 1, Per: time.Second}})

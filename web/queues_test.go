@@ -51,7 +51,7 @@ func TestQueuesAndTheirMetrics(t *testing.T) {
 func TestScopedTokenSeesOnlyItsQueues(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		b.enqueue(2, core.Task{Handler: "work", Queue: "ours"})
 		b.enqueue(3, core.Task{Handler: "work", Queue: otherTeam})
 		time.Sleep(10 * time.Second)
@@ -94,7 +94,7 @@ func TestViewersShareAReadingOfTheQueues(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := &fixture{t: t, s: s, handler: Handler(s, nil)}
+		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody})}
 		b.enqueue(1, core.Task{Handler: "work", At: time.Now().Add(time.Hour)})
 		b.want(200, `"scheduled":1`, "GET", "queues", "")
 		one := store.reads.Swap(0)

@@ -16,7 +16,7 @@ import (
 func TestPercentEncodedIDsWithAScope(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		token := b.as("web", core.RoleEditor, core.Grant{Prefixes: []string{"web/", "web-"}})
 		for _, own := range []string{"web/mail-1", "web-1"} {
 			b.enqueue(1, core.Task{Handler: "bad", ID: own, AtMostOnce: true})

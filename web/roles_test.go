@@ -70,7 +70,7 @@ func TestRouteWithoutOperationIsDenied(t *testing.T) {
 func TestMethodWithoutOperationIsDenied(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		admin := b.as("admin", core.RoleAdmin, core.Grant{})
 		for method := range reflect.TypeFor[*rpc.Local]().Methods() {
 			_, hasOperation := rpc.Methods()[method.Name]
@@ -91,7 +91,7 @@ func TestMethodWithoutOperationIsDenied(t *testing.T) {
 func TestRunWithPayloadNeedsTheSameRole(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		b.put(hourly("job", "work"))
 		for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
 			w := b.stream(http.MethodPost, "/api/v1/jobs/job/runs", `{"payload": 1}`, b.as(role.String(), role, core.Grant{}))

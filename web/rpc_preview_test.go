@@ -80,7 +80,7 @@ func TestFailedPutRevealsNothingOutsideTheScope(t *testing.T) {
 func TestPreviewNeverWrites(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		b.renameCalls("PutAll", "PreviewPut")
 		o := core.PutOptions{Calendars: []core.Calendar{{Name: "new"}}}
 		r := putAll(t, b.remote(b.as("admin", core.RoleAdmin, core.Grant{})), o, hourly("new", "work"))[0]
@@ -97,7 +97,7 @@ func TestPreviewNeverWrites(t *testing.T) {
 func TestPreviewOnAnOlderServer(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		b.renameCalls("PreviewPut", "Unknown")
 		c := b.remote(b.as("editor", core.RoleEditor, core.Grant{}))
 		for range 2 { // the first preview must not create the job

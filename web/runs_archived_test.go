@@ -39,7 +39,7 @@ func archiveHistory(t *testing.T, store core.Store, work core.Handler) *core.Sch
 	defer stop()
 	w.Start(ctx, s, store)
 	time.AfterFunc(time.Minute, func() {
-		b := &fixture{t: t, handler: Handler(s, &Options{Logger: opts.Logger})}
+		b := &fixture{t: t, handler: Handler(s, &Options{Trust: everybody, Logger: opts.Logger})}
 		b.read("POST", "/api/v1/jobs/team~skipped/skips", "{}")
 	})
 	s.Run(ctx)
@@ -64,7 +64,7 @@ func TestHeavy_RunIsExplainedFromTheArchive(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Archive: archive.NewFinder(store, nil)})}
+		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody, Archive: archive.NewFinder(store, nil)})}
 		b.put(hourly("team/recreated", "work"))
 		secret, err := s.CreateToken(t.Context(), core.Token{Name: "team", Role: core.RoleViewer, Prefixes: []string{"team/"}})
 		if err != nil {
@@ -89,9 +89,9 @@ func TestHeavy_RunIsExplainedFromTheArchive(t *testing.T) {
 		check("other~kept"+one, http.StatusForbidden, "forbidden")
 		check("other~deleted"+one, http.StatusForbidden, "forbidden")
 
-		b.handler = Handler(s, &Options{Archive: partlyBroken{}})
+		b.handler = Handler(s, &Options{Trust: everybody, Archive: partlyBroken{}})
 		check("team~quick"+one, http.StatusOK, `"verdict":"no longer known"`, "an archive could not be read")
-		b.handler = Handler(s, nil)
+		b.handler = Handler(s, &Options{Trust: everybody})
 		check("team~quick"+one, http.StatusOK, `"verdict":"no longer known"`, "the pods have an archive, but this server does not read it")
 	})
 }

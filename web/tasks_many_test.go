@@ -57,7 +57,7 @@ func TestBatchHasAResultForEachTask(t *testing.T) {
 func TestBatchIsCheckedInBothProtocols(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true, CheckJob: rejectThirteen})
+		b := newFixture(t, Options{Trust: nobody, CheckJob: rejectThirteen})
 		team := b.as("team", core.RoleEditor, core.Grant{Handlers: []string{"work"}})
 		b.want(200, `"status":403`, "POST", "task-batches", `{"tasks": [{"handler": "bad"}]}`, team...)
 		tasks := []core.Task{{Handler: "work", Payload: core.JSON(13)}, {Handler: "bad"}, {Handler: "work", ID: "a"}}
@@ -135,7 +135,7 @@ func TestTasksByState(t *testing.T) {
 func TestTasksByIDPrefixAndGroup(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		operator := b.as("operator", core.RoleOperator, core.Grant{})
 		for _, task := range []core.Task{
 			{Handler: "mail", ID: "a/1", Group: "smtp"}, {Handler: "mail", ID: "b/a/1", Group: "smtp"}, {Handler: "sms", ID: "a/2"},
@@ -184,7 +184,7 @@ func TestTasksByIDPrefixAndGroup(t *testing.T) {
 func TestBulkChange(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{RequireToken: true})
+		b := newFixture(t, Options{Trust: nobody})
 		operator, editor := b.as("operator", core.RoleOperator, core.Grant{}), b.as("editor", core.RoleEditor, core.Grant{})
 		b.enqueue(3, core.Task{Handler: "renamed"})
 		b.enqueue(2, core.Task{Handler: "bad", AtMostOnce: true})

@@ -192,7 +192,7 @@ func checkListingsAreBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &fixture{t: t, s: s, handler: Handler(s, nil)}
+	b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody})}
 	b.enqueue(1000, core.Task{Handler: "work"})
 	b.want(200, `"jobs":0`, "GET", "overview", "")
 	if n := store.listed.Load(); n > 200 {

@@ -35,6 +35,7 @@ type fixture struct {
 }
 
 // newFixture runs a pod with the handlers work, bad, chatty, later and slow until the test ends.
+// Unless opts has Trust or a shared token, the handler trusts every request.
 func newFixture(t *testing.T, opts Options) *fixture {
 	t.Helper()
 	store := memory.New()
@@ -78,8 +79,15 @@ func newFixture(t *testing.T, opts Options) *fixture {
 	if opts.Metrics == nil {
 		opts.Metrics = metrics
 	}
+	if opts.Trust == nil && opts.Token == "" && opts.ReadToken == "" {
+		opts.Trust = everybody
+	}
 	return &fixture{t, s, Handler(s, &opts), logged, store}
 }
+
+// everybody and nobody are values for Options.Trust.
+func everybody(*http.Request) bool { return true }
+func nobody(*http.Request) bool    { return false }
 
 // put adds jobs.
 func (b *fixture) put(jobs ...core.Job) {

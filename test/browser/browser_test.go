@@ -112,12 +112,18 @@ func visit(t *testing.T, store core.Store, opts web.Options) *visitor {
 	return visitBehind(t, store, opts, func(h http.Handler) http.Handler { return h })
 }
 
+// nobody is a value for web.Options.Trust. Without it or a shared token, a visitor is trusted.
+func nobody(*http.Request) bool { return false }
+
 // visitBehind is like visit, but serves the dashboard through a middleware.
 func visitBehind(t *testing.T, store core.Store, opts web.Options, middleware func(http.Handler) http.Handler) *visitor {
 	t.Helper()
 	findBrowser(t)
 	v := &visitor{t: t, s: startPod(t, store)}
 	opts.Logger = slog.New(slog.DiscardHandler)
+	if opts.Trust == nil && opts.Token == "" && opts.ReadToken == "" {
+		opts.Trust = func(*http.Request) bool { return true }
+	}
 	streams, stop := context.WithCancel(t.Context())
 	server := httptest.NewUnstartedServer(middleware(http.StripPrefix("/belfry", web.Handler(v.s, &opts))))
 	server.Config.BaseContext = func(net.Listener) context.Context { return streams }
@@ -258,6 +264,16 @@ func TestDashboardAsksForTheToken(t *testing.T) {
 	v.do("read", typeIn("dialog [name=token]", "a-token-to-read"), click("dialog .main"), see("Definition"), see("read only"))
 	if evaluate[bool](v, `!!document.querySelector("[data-do=run], [href^='#/edit']")`) {
 		t.Error("a read-only user sees action buttons")
+	}
+	v.checkScriptErrors()
+}
+
+func TestSignInLink(t *testing.T) {
+	v := newVisitor(t, web.Options{Token: "a-long-token"})
+	v.put(hourly("a", "work"))
+	v.do("follow the link", desktop(), navigate(v.base+"#token=a-long-token"), see("Sign out"))
+	if address := evaluate[string](v, "location.href"); address != v.base+"#/" {
+		t.Errorf("the address is %s", address)
 	}
 	v.checkScriptErrors()
 }

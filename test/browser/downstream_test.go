@@ -10,7 +10,7 @@ import (
 
 func TestRunFormNamesDownstreamJobs(t *testing.T) {
 	t.Parallel()
-	v := newVisitor(t, web.Options{RequireToken: true})
+	v := newVisitor(t, web.Options{Trust: nobody})
 	manual := func(id string) core.Job { return core.Job{ID: id, Handler: "work", Schedule: core.Manual()} }
 	extract, report := manual("a/extract"), manual("a/report")
 	extract.Params = []core.Param{{Name: "customer", Default: "all"}}

@@ -21,7 +21,7 @@ func showsValue(value string) step {
 func TestOperatorRunsAJobWithParameters(t *testing.T) {
 	t.Parallel()
 	const markup = `<img src=x> "a"  'b' $(id) ${pw} &amp;`
-	v := newVisitor(t, web.Options{RequireToken: true})
+	v := newVisitor(t, web.Options{Trust: nobody})
 	v.put(core.Job{
 		ID: "invoices/resend", Handler: "long", Schedule: core.Manual(),
 		Description: "Sends a customer's <b>bills</b> again.", Runbook: "https://wiki.example.com/invoices",

@@ -172,7 +172,7 @@ func TestDashboardOnPhone(t *testing.T) {
 
 func TestOverflowCheckFindsProblems(t *testing.T) {
 	t.Parallel()
-	v := newVisitor(t, web.Options{RequireToken: true})
+	v := newVisitor(t, web.Options{Trust: nobody})
 	v.do("the sign-in dialog", navigate(v.base), see("Sign in"))
 	v.fitsPhones("sign-in")
 	evaluate[bool](v, `document.querySelector("dialog p").style.whiteSpace = "nowrap", true`)

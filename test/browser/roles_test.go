@@ -62,7 +62,7 @@ func hasTokensLink(want bool) step {
 
 func TestEachRoleSeesItsActions(t *testing.T) {
 	t.Parallel()
-	v := newVisitor(t, web.Options{RequireToken: true})
+	v := newVisitor(t, web.Options{Trust: nobody})
 	v.addTeam("billing/", "bad")
 	const tasks = "bulk clearGroup holdGroup retry"
 	pages := []struct {
@@ -137,7 +137,7 @@ func TestActionsFollowTheScope(t *testing.T) {
 
 func TestTeamDefaults(t *testing.T) {
 	t.Parallel()
-	v := newVisitor(t, web.Options{RequireToken: true})
+	v := newVisitor(t, web.Options{Trust: nobody})
 	v.do("open", desktop(), navigate(v.base+"#/new"))
 	v.signIn("billing-ci", core.Grant{Role: core.RoleEditor, Prefixes: []string{"billing/"}, Queues: []string{"money"}, Handlers: []string{"work"}})
 	v.do("the form", wait(`document.getElementById("f-id").value === "billing/"`), wait(`document.getElementById("f-queue").checkVisibility()`),

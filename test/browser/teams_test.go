@@ -12,7 +12,7 @@ import (
 // creates a token.
 func TestTeamPages(t *testing.T) {
 	t.Parallel()
-	v := newVisitor(t, web.Options{RequireToken: true})
+	v := newVisitor(t, web.Options{Trust: nobody})
 	secret, err := v.s.CreateToken(t.Context(), core.Token{Name: "root", Role: core.RoleAdmin})
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 func TestNewTokenShowsItsWarningAndItsSecret(t *testing.T) {
 	t.Parallel()
 	const warning = `Warning: the prefix "mail" also matches`
-	v := newVisitor(t, web.Options{RequireToken: true})
+	v := newVisitor(t, web.Options{Trust: nobody})
 	v.do("open", desktop(), navigate(v.base+"#/tokens"))
 	v.signIn("admin", core.Grant{Role: core.RoleAdmin})
 	v.do("create", click("[data-do=token]"), typeIn("dialog [name=name]", "mailer"), typeIn("dialog [name=prefixes]", "mail"), click("dialog .main"),

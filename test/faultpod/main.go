@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/signal"
 	"slices"
@@ -169,7 +170,7 @@ func run(ctx context.Context, args []string) error {
 		s.Handle("task", p.taskHandler(tasks))
 	}
 	if p.socket != "" {
-		if err := serve(ctx, p.socket, web.Handler(s, &web.Options{Metrics: metrics})); err != nil {
+		if err := serve(ctx, p.socket, web.Handler(s, &web.Options{Trust: func(*http.Request) bool { return true }, Metrics: metrics})); err != nil {
 			return errors.Join(err, store.Close())
 		}
 	}

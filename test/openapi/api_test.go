@@ -85,7 +85,7 @@ func pod(t *testing.T) (*core.Scheduler, http.Handler) {
 	if _, err := s.Enqueue(t.Context(), core.Task{Handler: "bad", ID: "1", AtMostOnce: true}); err != nil {
 		t.Fatal(err)
 	}
-	return s, web.Handler(s, nil)
+	return s, web.Handler(s, &web.Options{Trust: func(*http.Request) bool { return true }})
 }
 
 func TestResponsesMatchDocument(t *testing.T) {

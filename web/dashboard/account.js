@@ -28,13 +28,23 @@ export function signIn() {
 	document.getElementById('account').replaceChildren();
 	document.getElementById('main').replaceChildren();
 	const fields = [
-		h('p', 'Enter a named token, or the HTTP token of this server.'),
+		h('p', 'Enter the HTTP token of this server, or a named token from belfry token create.'),
 		field('Token', 'token', { type: 'password', required: true, autocomplete: 'current-password' }),
 	];
 	ask('Sign in', fields, 'Sign in', async values => {
 		await api('PUT', 'session', values);
 		location.reload();
 	}, null, '');
+}
+
+// signInFromLink uses the token in the link that a server has logged, and removes it from the
+// address. It reports whether there was a token. If the token is outdated, the page asks for another.
+export async function signInFromLink() {
+	const token = location.hash.match(/^#token=(.+)/)?.[1];
+	if (!token) return false;
+	history.replaceState(null, '', '#/');
+	await api('PUT', 'session', { token }).catch(() => {});
+	return true;
 }
 
 export async function signOut() {

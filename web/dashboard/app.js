@@ -7,7 +7,7 @@ import { page as jobsPage, chosen, where } from './jobs.js';
 import { page as dayPage } from './day.js';
 import { ask, field, toast } from './dialog.js';
 import { loadUser, permits, restrict } from './access.js';
-import { drawAccount, signIn, signOut } from './account.js';
+import { drawAccount, signIn, signInFromLink, signOut } from './account.js';
 import { searchField } from './search.js';
 
 const $ = id => document.getElementById(id);
@@ -310,6 +310,8 @@ document.addEventListener('keydown', e => {
 });
 
 // No page is shown before the permissions are known, so that no button appears and then vanishes.
+await signInFromLink();
 await refreshUser();
+addEventListener('hashchange', async () => await signInFromLink() && location.reload());
 addEventListener('hashchange', go);
 go();

@@ -100,7 +100,7 @@ func (d *demo) run(ctx context.Context) error {
 		watching.Go(func() { d.watchCluster(podCtx) })
 	}
 	if d.plan.web != nil {
-		d.show.message("dashboard: " + d.plan.web.URL())
+		d.show.message("dashboard: " + d.plan.web.SignInURL())
 	}
 	err := d.runJobs(ctx)
 	if err == nil {

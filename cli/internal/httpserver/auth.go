@@ -48,15 +48,16 @@ func checkToken(token, where string) (string, error) {
 }
 
 // checkAuth validates the authentication flags. A non-loopback listener requires either a token or
-// --http-guarded.
+// --http-guarded. Without either, a loopback listener admits its owner and named tokens.
 func (w *Server) checkAuth(c *cli.Context, host string) error {
 	o, guarded := &w.options, c.Bool(flagGuarded)
 	headers, err := parseIdentityHeaders(c)
 	if err != nil {
 		return err
 	}
+	w.needsToken = o.Token != "" || o.ReadToken != "" || c.Bool(flagRequireToken)
 	switch {
-	case guarded && w.needsToken():
+	case guarded && w.needsToken:
 		return cmdutil.Usagef("--%s cannot be combined with a token for HTTP authentication; remove either the flag or the token", flagGuarded)
 	case headers.user != "" && !guarded:
 		return cmdutil.Usagef("--%s requires --%s, because any client can send a header; add the flag if only your reverse proxy can reach this server", flagUserHeader, flagGuarded)
@@ -64,14 +65,13 @@ func (w *Server) checkAuth(c *cli.Context, host string) error {
 		o.Identity = headers.identify
 	case guarded:
 		o.User = w.forwardedUser
-	case !web.IsLoopback(host) && !w.needsToken():
-		return cmdutil.Usagef("--http: the server would listen on %s without authentication, so anyone who can connect could change jobs; add \"--%s FILE\" to require a token, or add \"--%s\" if a reverse proxy or firewall controls access; for named tokens only, add --%s", host, flagToken, flagGuarded, flagRequireToken)
+	case w.needsToken:
+	case web.IsLoopback(host):
+		w.admitOwner()
+	default:
+		return cmdutil.Usagef("--http: the server would listen on %s, so it needs a way to authenticate other machines; add \"--%s FILE\" to require a token, or add \"--%s\" if a reverse proxy or firewall controls access; for named tokens only, add --%s", host, flagToken, flagGuarded, flagRequireToken)
 	}
 	return nil
-}
-
-func (w *Server) needsToken() bool {
-	return w.options.Token+w.options.ReadToken != "" || w.options.RequireToken
 }
 
 // forwardedUser returns the user name that an authenticating reverse proxy put in the request

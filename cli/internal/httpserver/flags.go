@@ -36,7 +36,7 @@ func Flags(defaultAddress string) []cli.Flag {
 		&cli.StringFlag{Name: FlagHTTP, Value: defaultAddress, Usage: "`ADDRESS` on which to serve the dashboard, HTTP API and metrics; \":8080\" listens on loopback only, and \"0.0.0.0:8080\" listens on all interfaces"},
 		&cli.StringFlag{Name: flagToken, Usage: "`FILE` containing the bearer token for read-write access; alternatively, put the token itself in the environment variable " + envToken + " [$" + envToken + "]"},
 		&cli.StringFlag{Name: flagReadToken, Usage: "`FILE` containing the bearer token for read-only access; alternatively, put the token itself in the environment variable " + envReadToken + " [$" + envReadToken + "]"},
-		&cli.BoolFlag{Name: flagRequireToken, Usage: "require a named token (see belfry token) even if no shared token is set"},
+		&cli.BoolFlag{Name: flagRequireToken, Usage: "require a token from every client, including the server's own account, even if there are only named tokens (see belfry token)"},
 		&cli.StringFlag{Name: flagCert, Usage: "serve HTTPS with the certificate chain in this PEM `FILE`; the server reloads the file when it changes"},
 		&cli.StringFlag{Name: flagKey, Usage: "PEM `FILE` containing the private key for --" + flagCert},
 		&cli.BoolFlag{Name: "http-read-only", Usage: "reject all changes through the dashboard and the HTTP API"},

@@ -12,7 +12,7 @@ import (
 // machine. It returns "" for a server that listens on loopback or relies on a reverse proxy, and if
 // --http-hosts has no name of this machine.
 func (w *Server) PublicURL(hostname string) string {
-	if w == nil || !w.needsToken() {
+	if w == nil || !w.needsToken {
 		return ""
 	}
 	host := w.host

@@ -32,7 +32,7 @@ func TestPublicURL(t *testing.T) {
 		{ip: "0.0.0.0", guarded: true},
 		{ip: "127.0.0.1", hosts: "db-7"},
 	} {
-		s := &Server{host: c.ip, listener: fakeListener{ip: c.ip}, cert: c.cert, options: web.Options{Hosts: strings.Fields(c.hosts), RequireToken: !c.guarded}}
+		s := &Server{host: c.ip, listener: fakeListener{ip: c.ip}, cert: c.cert, options: web.Options{Hosts: strings.Fields(c.hosts)}, needsToken: !c.guarded}
 		if got := s.PublicURL("db-7"); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}

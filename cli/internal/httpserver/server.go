@@ -30,6 +30,9 @@ type Server struct {
 	ended    chan error
 	serveErr error // result of http.Server.Serve, set by Close
 
+	needsToken     bool   // the flags or the environment require a token from every client
+	generatedToken string // see admitOwner
+
 	streams       atomic.Int32 // number of open event streams, one per dashboard page
 	lastStreamEnd atomic.Int64 // Unix time at which a stream last closed; 0 if none has
 }
@@ -53,7 +56,7 @@ func Listen(env *cmdutil.Env, c *cli.Context) (*Server, error) {
 		return nil, nil //nolint:nilnil // a nil Server means that HTTP is disabled
 	}
 	w := &Server{options: web.Options{ReadOnly: c.Bool("http-read-only"), Hosts: cmdutil.ParseList(c.String(flagHosts)), Metrics: web.NewMetrics(), CheckJob: handlers.Check}}
-	w.options.RequireToken, w.options.TrustCLI = c.Bool(flagRequireToken), true
+	w.options.TrustCLI = true
 	w.options.Metrics.JobLabel = c.Bool(flagJobMetrics)
 	var err error
 	if w.options.Token, err = readToken(env, c, flagToken, envToken); err != nil {
@@ -124,6 +127,9 @@ func (w *Server) Start(s *core.Scheduler, store core.Store, log *slog.Logger) {
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
+	if w.options.Trust != nil {
+		server.ConnContext = markOwner
+	}
 	w.server, w.ended = server, make(chan error, 1)
 	go func() {
 		if w.cert == nil {
@@ -133,7 +139,7 @@ func (w *Server) Start(s *core.Scheduler, store core.Store, log *slog.Logger) {
 		server.TLSConfig = w.cert.config(log)
 		w.ended <- server.ServeTLS(w.listener, "", "")
 	}()
-	log.Info("serving the dashboard", slog.String("url", w.URL()), slog.Bool("token", w.needsToken()))
+	log.Info("serving the dashboard", slog.String("url", w.SignInURL()), slog.Bool("token", w.needsToken))
 }
 
 // countStreams wraps next to count the open event streams.
@@ -157,7 +163,7 @@ func (w *Server) TitleSuffix() string {
 	if w == nil {
 		return ""
 	}
-	return ", " + w.URL()
+	return ", " + w.SignInURL()
 }
 
 // URL returns the base URL of the server.

@@ -20,7 +20,8 @@ func New(env *cmdutil.Env) *cli.Command {
 		Description: `Serves the dashboard, the HTTP API and Prometheus metrics. To serve them from a process that also
 runs jobs, use belfry pod --http.
 
-By default the server listens only on loopback. Any other --http address requires either a token
+By default the server listens only on loopback, and its own account can open the URL that it logs.
+Other accounts need a token from belfry token create. Any other --http address requires either a token
 (--http-token-file, BELFRY_HTTP_TOKEN, or --http-require-token for the tokens of belfry token), or
 --http-guarded if a reverse proxy or firewall controls access. --http-cert-file turns on HTTPS.
 
