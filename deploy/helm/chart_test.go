@@ -46,8 +46,8 @@ func TestValuesChooseObjects(t *testing.T) {
 		"":                      "disruption network service-http service statefulset",
 		"backend: {type: etcd}": "deployment disruption network service",
 		"jobs: {existingConfigMap: a}, podDisruptionBudget: {enabled: false}": "network service-http service statefulset",
-		"jobs: {content: 'jobs: []'}, serviceMonitor: {enabled: true}":        "disruption jobs monitor-network monitor network service-http service statefulset",
-		"serviceMonitor: {enabled: true}, networkPolicy: {enabled: false}":    "disruption monitor service-http service statefulset",
+		"jobs: {content: 'jobs: []'}, " + monitored:                           "disruption jobs monitor-network monitor network service-http service statefulset",
+		monitored + ", networkPolicy: {enabled: false}":                       "disruption monitor service-http service statefulset",
 	} {
 		manifests, err := renderWith(t, "belfry", values)
 		templates := strings.Join(slices.Sorted(maps.Keys(manifests)), " ")
@@ -57,6 +57,9 @@ func TestValuesChooseObjects(t *testing.T) {
 	}
 }
 
+// monitored holds the values that turn on the ServiceMonitor.
+const monitored = "serviceMonitor: {enabled: true}, existingSecret: {readTokenKey: read}"
+
 func TestValidValues(t *testing.T) {
 	longest := strings.Repeat("a", 52)
 	for _, c := range []struct{ release, values, want string }{
@@ -65,6 +68,7 @@ func TestValidValues(t *testing.T) {
 		{"1st", "fullnameOverride: " + longest, "advertise=$(POD_NAME)." + longest + ".$(RAFT_NAMESPACE).svc:7000"},
 		{"belfry", "extraEnv: [{name: POD_NAMESPACE, value: a}]", "name: POD_NAMESPACE"},
 		{"belfry", "existingSecret: {raftSecondKey: next}", `{key: "next", path: second-secret}`},
+		{"belfry", monitored, `authorization: {credentials: {name: "belfry", key: "read"}}`},
 		{"belfry", "raft: {memoryQuota: 1.5GiB}", "memory_quota=1.5GiB&"},
 		{"belfry", "existingSecret: {raftKey: next, raftSecondKey: ''}", `{key: "next", path: secret}`},
 		{"belfry", "networkPolicy: {raftFrom: [{namespaceSelector: {}}]}", "- namespaceSelector: {}\n      ports: [{port: raft}]"},
@@ -111,19 +115,6 @@ func TestLaterValuesAreOptional(t *testing.T) {
 	got, err := renderWith(t, "belfry", "raft: {omitFSGroup: null}, existingSecret: {raftSecondKey: null}, networkPolicy: {raftFrom: null}")
 	if err != nil || !maps.Equal(got, want) {
 		t.Errorf("the manifests differ from the default ones: %v\n%v", err, got)
-	}
-}
-
-func TestNotesWarnOfScrapesWithTheAdminToken(t *testing.T) {
-	for values, want := range map[string]bool{
-		"serviceMonitor: {enabled: false}":                                      false,
-		"serviceMonitor: {enabled: true}":                                       true,
-		"serviceMonitor: {enabled: true}, existingSecret: {readTokenKey: read}": false,
-	} {
-		files, err := renderFiles("belfry", parseValues(t, "{image: {repository: belfry}, "+values+"}"))
-		if notes := files["belfry/templates/NOTES.txt"]; err != nil || strings.Contains(notes, "admin token") != want {
-			t.Errorf("{%s} renders the notes %q, %v", values, notes, err)
-		}
 	}
 }
 
@@ -181,6 +172,8 @@ func TestInvalidValues(t *testing.T) {
 		{"extraArgs: [--http-hosts=a.example], serviceMonitor: {enabled: true}", "reject the scrapes", "remove the flag"},
 		{"existingSecret: {tokenKey: ''}", "no authentication", "--http-require-token"},
 		{"existingSecret: {tokenKey: ''}, extraArgs: [--http-require-token], serviceMonitor: {enabled: true}", "no token", "readTokenKey"},
+		{"serviceMonitor: {enabled: true}", "no token", "readTokenKey"},
+		{"serviceMonitor: {enabled: true}, existingSecret: {readTokenKey: token}", "no token of its own", "readTokenKey"},
 	} {
 		_, err := renderWith(t, "belfry", c.values)
 		switch {

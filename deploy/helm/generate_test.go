@@ -31,16 +31,17 @@ func generate(t *testing.T) map[string]string {
 		return manifests
 	}
 
-	component := map[string]string{"monitor.yaml": "monitoring/monitor.yaml", "monitor-network.yaml": "monitoring/network.yaml"}
 	for _, base := range []string{"raft", "store"} {
 		valuesFile := "values/" + base + ".yaml"
 		for template, text := range renderFile(valuesFile) {
-			name, ok := component[template]
-			if !ok {
-				name = base + "/" + template
-			}
-			files[name] = fmt.Sprintf(header, valuesFile) + text
+			files[base+"/"+template] = fmt.Sprintf(header, valuesFile) + text
 		}
+	}
+
+	const monitoringValues = "values/monitoring.yaml"
+	monitored := renderFile(monitoringValues)
+	for template, name := range map[string]string{"monitor.yaml": "monitor.yaml", "monitor-network.yaml": "network.yaml"} {
+		files["monitoring/"+name] = fmt.Sprintf(header, monitoringValues) + monitored[template]
 	}
 
 	for _, example := range []string{"raft-options", "redis-options"} {

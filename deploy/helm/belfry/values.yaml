@@ -32,7 +32,7 @@ raft:
 existingSecret:
   name: "" # the default is the name of the other objects
   tokenKey: token # the shared admin token; if empty, add --http-require-token or --http-guarded to extraArgs
-  readTokenKey: "" # an optional read-only token, which the ServiceMonitor then uses
+  readTokenKey: "" # a read-only token, which serviceMonitor requires
   raftKey: secret # Raft's shared secret of at least 32 bytes
   raftSecondKey: "" # another secret that Raft accepts, during a rotation
   backendKey: backend # the URL of Redis or etcd, unless backend.url is set

@@ -1,5 +1,4 @@
-# The values of deploy/kubernetes/store and deploy/kubernetes/monitoring. The Secret holds the backend's URL, so the manifests also suit etcd.
+# The values of deploy/kubernetes/store. The Secret holds the backend's URL, so the manifests also suit etcd.
 image: {repository: belfry}
 backend: {type: redis}
 resources: {requests: {memory: 128Mi}}
-serviceMonitor: {enabled: true}

@@ -1,4 +1,4 @@
-# Generated from the Helm chart with deploy/helm/values/store.yaml by `make manifests`. DO NOT EDIT.
+# Generated from the Helm chart with deploy/helm/values/monitoring.yaml by `make manifests`. DO NOT EDIT.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -12,4 +12,4 @@ spec:
   endpoints:
     - port: http
       interval: 30s
-      authorization: {credentials: {name: "belfry", key: "token"}}
+      authorization: {credentials: {name: "belfry", key: "read-token"}}

@@ -1,4 +1,4 @@
-# Generated from the Helm chart with deploy/helm/values/store.yaml by `make manifests`. DO NOT EDIT.
+# Generated from the Helm chart with deploy/helm/values/monitoring.yaml by `make manifests`. DO NOT EDIT.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

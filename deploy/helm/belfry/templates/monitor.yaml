@@ -10,7 +10,5 @@ spec:
   endpoints:
     - port: http
       interval: {{ .Values.serviceMonitor.interval }}
-      {{- with .Values.existingSecret.readTokenKey | default .Values.existingSecret.tokenKey }}
-      authorization: {credentials: {name: {{ include "belfry.secretName" $ | quote }}, key: {{ quote . }}}}
-      {{- end }}
+      authorization: {credentials: {name: {{ include "belfry.secretName" . | quote }}, key: {{ quote .Values.existingSecret.readTokenKey }}}}
 {{- end }}

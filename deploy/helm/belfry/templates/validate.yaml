@@ -127,6 +127,6 @@
 {{- if and .Values.serviceMonitor.enabled (has "http-hosts" $flags) }}
   {{- fail "--http-hosts would reject the scrapes, which address each pod by its IP address; remove the flag, or disable serviceMonitor" }}
 {{- end }}
-{{- if and .Values.serviceMonitor.enabled (not $sharedToken) }}
-  {{- fail "the ServiceMonitor has no token to scrape with; set existingSecret.readTokenKey, or disable serviceMonitor and scrape with a named token" }}
+{{- if and .Values.serviceMonitor.enabled (has .Values.existingSecret.readTokenKey (list "" .Values.existingSecret.tokenKey)) }}
+  {{- fail "the ServiceMonitor has no token of its own to scrape with; add a second token to the Secret and set existingSecret.readTokenKey to its key, or disable serviceMonitor and scrape with a named token" }}
 {{- end }}
