@@ -18,7 +18,11 @@ contents:
   - {src: deploy/packages/belfry.service, dst: /usr/lib/systemd/system/belfry.service, file_info: {mode: 0644}}
   # The backend URL may contain a password, so only root can read this file. systemd reads it as
   # root.
-  - {src: deploy/packages/belfry.env, dst: /etc/belfry/belfry.env, type: config|noreplace, file_info: {mode: 0600}}
+  - {src: deploy/packages/belfry.env, dst: /etc/belfry/belfry.env, packager: rpm, type: config|noreplace, file_info: {mode: 0600}}
+  # In the .deb, postinstall.sh copies the file. If it were a conffile, a change to its comments would
+  # stop each upgrade to ask whether to discard the administrator's settings.
+  - {src: deploy/packages/belfry.env, dst: /usr/share/belfry/belfry.env, packager: deb, file_info: {mode: 0644}}
+  - {dst: /etc/belfry, packager: deb, type: dir, file_info: {mode: 0755}}
   - {src: belfry.1.gz, dst: /usr/share/man/man1/belfry.1.gz, file_info: {mode: 0644}}
   - {src: belfry.bash, dst: /usr/share/bash-completion/completions/belfry, file_info: {mode: 0644}}
   - {src: belfry.fish, dst: /usr/share/fish/vendor_completions.d/belfry.fish, file_info: {mode: 0644}}
