@@ -141,7 +141,7 @@ no_duplicates() {
 }
 
 # get prints the response to a GET request to the leader's published HTTP port.
-get() { curl -fsS --max-time "$limit" "http://$address/$1"; }
+get() { curl -fsS --max-time "$limit" -H "Authorization: Bearer $token" "http://$address/$1"; }
 
 # names_four_pods FIELD COMMAND... succeeds if a JSON field in the command's output has exactly four
 # distinct pod names.
@@ -156,9 +156,12 @@ names_four_pods() {
 # check_http checks through the API that the store is reachable, every job has succeeded and all
 # pods are listed.
 check_http() {
-	local address job
+	local address job token=""
 	address=$(compose port scheduler-leader 8080) || die "port scheduler-leader 8080: exit $?"
 	await "the leader is ready" get readyz
+	if get api/v1/jobs >/dev/null 2>&1; then die "the API responds without a token"; fi
+	await "the store is reachable" belfry pods
+	token=$(belfry token create test --role viewer) || die "token create: exit $?"
 	await "the API lists five jobs" prints '"total":5\b' get api/v1/jobs
 	await "the API lists four pods" names_four_pods name get api/v1/pods
 	for job in 0 1 2 3 4; do
