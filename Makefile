@@ -161,7 +161,7 @@ test-long: setup $(GOTESTSUM) ## release tier: the other long and large tests of
 	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(WEEK_TEST)' -p 2 $$(grep -vxF $(RELEASE_RACED:%=-e %) <<<"$(call packages-with,.,TestRelease_)")
 
 .PHONY: test-faults
-test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and older releases, on real processes
+test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and the data of older releases, on real processes
 	@$(test-env); packages=$(call packages-with,test,TestRelease_); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 -timeout 60m $$packages
 
 .PHONY: test-all

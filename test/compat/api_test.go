@@ -1,15 +1,9 @@
 package compat_test
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"go/importer"
-	"go/token"
 	"go/types"
-	"io"
-	"os"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,71 +13,72 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-// testAPI checks that programs written against a release still compile with the current source.
+const corePath = "github.com/belfry-io/belfry/core"
+
+// testAPI checks that programs still compile if they use only the Go names that a release documents.
 func testAPI(t *testing.T, commit string) {
-	before, after := packages(t, proctest.ReleasedSource(t, commit)), packages(t, "../..")
-	if len(before) < 8 {
-		t.Fatalf("only %d packages in the release", len(before))
+	before, after := loadTree(t, proctest.ReleasedSource(t, commit)), loadTree(t, "../..")
+	documented := documentedNames(t, before)
+	if len(documented) < 300 {
+		t.Fatalf("only %d documented names in the release", len(documented))
 	}
-	adoptAliases(after["github.com/belfry-io/belfry/core"])
-	adoptAliases(before["github.com/belfry-io/belfry/core"])
-	for path, old := range before {
-		now := after[path]
+	adoptAliases(before.public[corePath])
+	adoptAliases(after.public[corePath])
+	for path, old := range before.public {
+		now := after.public[path]
 		if now == nil {
-			t.Errorf("%s is gone", path)
-			continue
+			now = types.NewPackage(path, old.Name()) // all names are gone
 		}
 		for _, c := range apidiff.Changes(old, now).Changes {
-			if !c.Compatible {
+			name := old.Name() + "." + changedName(c.Message)
+			if !c.Compatible && isPromised(old, name, documented) && !isDeliberate(name) {
 				t.Errorf("%s: %s", path, c.Message)
 			}
 		}
 	}
 }
 
-// packages loads the public packages of a source tree from the compiler's export data.
-func packages(t *testing.T, dir string) map[string]*types.Package {
-	t.Helper()
-	out := goList(t, dir, "-export", "-deps", "-json=ImportPath,Export,Name,Module", "./...")
-	exports, public := map[string]string{}, []string(nil)
-	for d := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p struct {
-			ImportPath string `json:"ImportPath"`
-			Export     string `json:"Export"`
-			Name       string `json:"Name"`
-			Module     *struct {
-				Main bool `json:"Main"`
-			} `json:"Module"`
-		}
-		if err := d.Decode(&p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		exports[p.ImportPath] = p.Export
-		if p.Module != nil && p.Module.Main && p.Name != "main" && p.Export != "" && !slices.Contains(strings.Split(p.ImportPath, "/"), "internal") {
-			public = append(public, p.ImportPath)
+// isPromised reports whether an incompatible change of a name in pkg can break a program that uses only
+// documented names. Such a program may implement a documented interface, so all its methods count.
+func isPromised(pkg *types.Package, name string, documented map[string]bool) bool {
+	owner, member := splitMember(name)
+	if member == "" { // a type also counts if only its members are documented
+		return slices.ContainsFunc(slices.Collect(maps.Keys(documented)), func(d string) bool { return d == name || strings.HasPrefix(d, name+".") })
+	}
+	declared := pkg.Scope().Lookup(strings.TrimPrefix(owner, pkg.Name()+"."))
+	return documented[name] || documented[owner] && types.IsInterface(declared.Type())
+}
+
+var receiverSyntax = regexp.MustCompile(`[(*)]|\[.*?\]`)
+
+// changedName returns the name that a message of apidiff is about, such as "Scheduler.Put".
+func changedName(message string) string {
+	subject, _, _ := strings.Cut(message, ": ")
+	subject = receiverSyntax.ReplaceAllString(subject, "")
+	if method, receiver, promoted := strings.Cut(subject, ", method set of "); promoted {
+		return receiver + method[strings.LastIndex(method, "."):]
+	}
+	return subject
+}
+
+func TestChangedName(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]string{
+		"Every: changed from func(int) to func()":         "Every",
+		"Options.Drain: removed":                          "Options.Drain",
+		"(*Scheduler).Put: removed":                       "Scheduler.Put",
+		"Kind[T].Handle: removed":                         "Kind.Handle",
+		"(*Job).Equal, method set of *JobStatus: removed": "JobStatus.Equal",
+	} {
+		if got := changedName(message); got != want {
+			t.Errorf("%q is about %q, want %q", message, got, want)
 		}
 	}
-	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
-		if exports[path] == "" {
-			return nil, fmt.Errorf("no export data of %s", path)
-		}
-		return os.Open(exports[path])
-	})
-	all := map[string]*types.Package{}
-	for _, path := range public {
-		var err error
-		if all[path], err = imports.Import(path); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return all
 }
 
 // adoptAliases makes pkg the owner of each type that it re-exports under the same name. apidiff would
 // otherwise report the move itself, which is source compatible, and would not compare the type's
-// fields and methods. testSource confirms the result with the compiler.
+// fields and methods.
 func adoptAliases(pkg *types.Package) {
 	for _, name := range pkg.Scope().Names() {
 		alias, ok := pkg.Scope().Lookup(name).(*types.TypeName)

@@ -1,12 +1,9 @@
 package compat_test
 
 import (
-	"crypto/sha256"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -19,64 +16,57 @@ const logLines = 200_000
 // printer prints a header and numbered lines. Its first attempt fails.
 var printer = fmt.Sprintf(`echo "attempt $BELFRY_ATTEMPT"; seq %d; [ "$BELFRY_ATTEMPT" = 2 ]`, logLines)
 
-// testArchive checks that the current version finds the release's archive through the store, and reads
-// all logs and outcomes. After a current pod has added to the archive, the release must still read it.
-func testArchive(t *testing.T, released, current string) {
-	const runs = 3 // of the job "short", by each version
-	x := newScenario(t, redisStore(t))
-	write(t, filepath.Join(x.dir, "printer"), printer)
-	x.do(released, `job add short --schedule manual --keep 1 -- sh DIR/program
+// testArchive returns a check that the current version finds the release's archive through the store,
+// and reads all logs and outcomes, also after a current pod has added to the archive.
+func testArchive(commit string) check {
+	return func(t *testing.T, released, current string) {
+		const runs = 3 // of the job "short", by each version
+		x := newScenario(t, redisStore(t))
+		write(t, filepath.Join(x.dir, "printer"), printer)
+		x.do(released, `job add short --schedule manual --keep 1 -- sh DIR/program
 		job add long --schedule manual --retry-max 1 --retry-delay 100ms -- sh DIR/printer`)
-	for i, c := range []struct{ writer, reader string }{{released, current}, {current, released}} {
-		p := startServing(t, c.writer, x.s, fmt.Sprint("pod-", i), "--archive", filepath.Join(x.dir, "archive"), "--archive-spool", t.TempDir())
-		for _, job := range []string{"long", "short", "short", "short"} {
-			x.do(c.writer, "job run "+job)
-			x.pending(c.writer, 0, job)
-		}
-		stop(p)
+		for i, c := range []struct {
+			writer  string
+			readers []string
+		}{{released, []string{current}}, {current, readers(commit, released, current)}} {
+			p := startServing(t, c.writer, x.s, fmt.Sprint("pod-", i), "--archive", filepath.Join(x.dir, "archive"), "--archive-spool", t.TempDir())
+			for _, job := range []string{"long", "short", "short", "short"} {
+				x.do(c.writer, "job run "+job)
+				x.pending(c.writer, 0, job)
+			}
+			stop(p)
 
-		x.expectLog(c.reader, 1)
-		x.expectLog(c.reader, 2)
-		const line = "runs short --since -1h -o json" // the store keeps only the last outcome
-		written := must(t, c.writer, x.s, line)
-		if n := strings.Count(written.out, `"succeeded"`); n != (i+1)*runs {
-			t.Errorf("the archive has %d outcomes, want %d\n%s", n, (i+1)*runs, written.out)
-		}
-		for _, what := range lacks("$", written.json(t), must(t, c.reader, x.s, line).json(t), true) {
-			t.Errorf("belfry %s: %s", line, what)
+			const line = "runs short --since -1h -o json" // the store keeps only the last outcome
+			written := must(t, c.writer, x.s, line)
+			if n := strings.Count(written.out, `"succeeded"`); n != (i+1)*runs {
+				t.Errorf("the archive has %d outcomes, want %d\n%s", n, (i+1)*runs, written.out)
+			}
+			for _, reader := range c.readers {
+				x.expectLog(reader, 1)
+				x.expectLog(reader, 2)
+				for _, what := range lacks("$", written.json(t), must(t, reader, x.s, line).json(t), true) {
+					t.Errorf("belfry %s: %s", line, what)
+				}
+			}
 		}
 	}
 }
 
-// testMixedArchive checks that the release reads the small logs of a current pod as long as a pod of the
-// release is running, and that the current version reads small logs of both formats afterwards.
-func testMixedArchive(t *testing.T, released, current string) {
+// testArchivedSmallLog checks that the current version reads a small log, which most releases pack into
+// a segment.
+func testArchivedSmallLog(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
-	dir := filepath.Join(x.dir, "archive")
 	write(t, filepath.Join(x.dir, "printer"), smallPrinter)
-	runOn := func(queue, job string) {
-		p := startServing(t, current, x.s, "current", "--archive", dir, "--archive-spool", t.TempDir(), "--queues", queue)
-		x.do(current, "job add "+job+" --schedule manual --queue "+queue+" -- sh DIR/printer")
-		x.do(current, "job run "+job)
-		x.pending(current, 0, job)
-		stop(p)
-	}
-	old := startServing(t, released, x.s, "released", "--archive", dir, "--archive-spool", t.TempDir())
-	runOn("new", "during")
-	x.expectSmallLog(released, "during")
-	stop(old)
-
-	runOn("new", "after")
-	x.expectSmallLog(current, "during")
-	x.expectSmallLog(current, "after")
-	if segments, _ := filepath.Glob(filepath.Join(dir, "segments", "*", "*")); len(segments) == 0 {
-		t.Error("no log was packed after the upgrade")
-	}
+	p := startServing(t, released, x.s, "old", "--archive", filepath.Join(x.dir, "archive"), "--archive-spool", t.TempDir())
+	x.do(released, "job add small --schedule manual -- sh DIR/printer\njob run small")
+	x.pending(released, 0, "small")
+	stop(p)
+	x.expectSmallLog(current, "small")
 }
 
-// testSegments lets a pod of each version pack a small log into one archive, and
+// testMixedArchive lets a pod of each version pack a small log into one archive, and
 // checks that both versions read both logs.
-func testSegments(t *testing.T, released, current string) {
+func testMixedArchive(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
 	dir := filepath.Join(x.dir, "archive")
 	write(t, filepath.Join(x.dir, "printer"), smallPrinter)
@@ -137,31 +127,4 @@ func testArchivedAudit(commit string) check {
 			t.Errorf("belfry %s: %s", line, what)
 		}
 	}
-}
-
-// buildAgainst builds a one-file program with the packages of a release, once per machine.
-func buildAgainst(t *testing.T, commit, file string) string {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	source := proctest.ReleasedSource(t, commit)
-	name := fmt.Sprintf("program-%.6x-%s", sha256.Sum256(text), runtime.Version())
-	bin, err := proctest.MakeOnce("released-"+commit[:7], name, func(path string) error {
-		program, err := filepath.Abs(file)
-		if err != nil {
-			return err
-		}
-		cmd := exec.Command("go", "build", "-C", source, "-o", path, program)
-		cmd.Env = append(os.Environ(), "GOWORK=off")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("build %s: %w\n%s", file, err, out)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return bin
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // testCommands checks that every command, flag and flag value in the release's shell completion
-// still exists.
+// still exists. The completion offers the same commands and flags as the help.
 func testCommands(t *testing.T, released, current string) {
 	lines := 0
 	known := map[string]bool{} // flags already compared; a flag has the same values in every command
@@ -33,10 +33,14 @@ func testCommands(t *testing.T, released, current string) {
 				continue
 			}
 			lines++
+			command := strings.Join(path, " ")
+			if isDeliberate(command + " " + begun) {
+				continue
+			}
 			after := complete(t, current, path, begun)
 			for _, w := range before {
-				if !slices.Contains(after, w) {
-					t.Errorf("belfry %s %s is gone", strings.Join(path, " "), w)
+				if !slices.Contains(after, w) && !isDeliberate(command+" "+w) {
+					t.Errorf("belfry %s %s is gone", command, w)
 				}
 			}
 		}

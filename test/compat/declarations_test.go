@@ -10,28 +10,43 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-// testDeclarations checks that both versions share the order of a job set's declarations. Otherwise,
-// a pod that restarts during a rolling deploy would bring back outdated jobs.
-func testDeclarations(t *testing.T, released, current string) {
+// declare starts a pod whose jobs file has one job. A pod declares its jobs before it opens a session,
+// so they are stored when it is listed.
+func (x *scenario) declare(bin, pod, job string, flags ...string) *proctest.Pod {
+	x.t.Helper()
+	file := filepath.Join(x.dir, pod+".yaml")
+	write(x.t, file, fmt.Sprintf("name: billing\njobs: [{id: %s, schedule: manual, handler: log}]\n", job))
+	return startServing(x.t, bin, x.s, pod, append(flags, "--jobs-file", file, "--prune")...)
+}
+
+func (x *scenario) expectOnly(bin, job, when string) {
+	x.t.Helper()
+	var ids []any
+	for _, j := range list(x.t, bin, x.s, "job list") {
+		ids = append(ids, j["id"])
+	}
+	if !slices.Equal(ids, []any{job}) {
+		x.t.Fatalf("%s, the jobs are %v, want only %s", when, ids, job)
+	}
+}
+
+// testStoredDeclarations checks that the current version continues a job set that the release has
+// declared.
+func testStoredDeclarations(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
-	// A pod declares its jobs before it opens a session, so they are stored when it is listed.
-	declare := func(bin, pod, job string) *proctest.Pod {
-		file := filepath.Join(x.dir, pod+".yaml")
-		write(t, file, fmt.Sprintf("name: billing\njobs: [{id: %s, schedule: manual, handler: log}]\n", job))
-		return startServing(t, bin, x.s, pod, "--leader", "--jobs-file", file, "--prune")
-	}
-	expectOnly := func(job, when string) {
-		var ids []any
-		for _, j := range list(t, current, x.s, "job list") {
-			ids = append(ids, j["id"])
-		}
-		if !slices.Equal(ids, []any{job}) {
-			t.Fatalf("%s, the jobs are %v, want only %s", when, ids, job)
-		}
-	}
-	declare(released, "first", "one")
-	declare(released, "second", "two")
-	expectOnly("two", "after two declarations of the release")
+	stop(x.declare(released, "first", "one", "--leader")) // older releases need this flag
+	x.expectOnly(current, "one", "after the release's declaration")
+	x.declare(current, "second", "two")
+	x.expectOnly(current, "two", "after a new declaration of the current version")
+}
+
+// testMixedDeclarations checks that both versions share the order of a job set's declarations.
+// Otherwise, a pod that restarts during a rolling deploy would bring back outdated jobs.
+func testMixedDeclarations(t *testing.T, released, current string) {
+	x := newScenario(t, redisStore(t))
+	x.declare(released, "first", "one")
+	x.declare(released, "second", "two")
+	x.expectOnly(current, "two", "after two declarations of the release")
 
 	// The application's version is part of a declaration, so this scheduler uses the release's.
 	s, err := core.New(x.open(), &core.Options{Version: x.field(released, "version", "version").(string)})
@@ -41,10 +56,10 @@ func testDeclarations(t *testing.T, released, current string) {
 	if err != nil || !result.Superseded {
 		t.Errorf("the current version does not recognize the release's first declaration: %+v, %v", result, err)
 	}
-	expectOnly("two", "after the current version has repeated the first declaration")
+	x.expectOnly(current, "two", "after the current version has repeated the first declaration")
 
-	declare(current, "third", "three")
-	expectOnly("three", "after a new declaration of the current version")
-	declare(released, "restarted", "two")
-	expectOnly("three", "after the release has repeated the second declaration")
+	x.declare(current, "third", "three")
+	x.expectOnly(current, "three", "after a new declaration of the current version")
+	x.declare(released, "restarted", "two")
+	x.expectOnly(current, "three", "after the release has repeated the second declaration")
 }

@@ -1,11 +1,15 @@
-// Package compat tests the current source against every release. It covers the Go API, commands,
-// flags, JSON output, the HTTP API, metrics, mixed-version clusters, stored data, backups and
-// archives. The tests build each release from the git history.
+// Package compat tests the promises of docs/operations/compatibility.md. The tests build the releases
+// from the git history.
 //
-// TestLatestRelease runs in CI, and TestRelease_OlderReleases belongs to the release tier. Adding a
-// commit to proctest.Releases moves the previous release from the first test to the second.
+// The latest release is the baseline. TestBaseline checks that the Go names, commands, flags, JSON
+// fields, routes and metrics that it documents still exist, and that a rolling upgrade from it works
+// on each backend. breaks_test.go lists the deliberate exceptions.
+//
+// TestStoredData checks that the current version opens the stores, backups and archives of the
+// baseline. TestRelease_StoredData does the same for all older releases, of which nothing else is
+// tested.
 //
 // Run the tests from the repository root:
 //
-//	go test -C test ./compat
+//	go test -C test ./compat -skip '^TestRelease_'
 package compat

@@ -82,40 +82,42 @@ job run everywhere
 job run reported
 `
 
-// testStoredFeatures kills a pod of the release that has unfinished work in concurrency groups, job
-// chains and notifications. The current version must read the same state and finish the work
-// exactly once. The release must then be able to continue.
-func testStoredFeatures(t *testing.T, s store, released, current string) {
-	x, hook := newScenario(t, s), &webhook{refuse: "unreported", accepted: map[string]int{}}
-	server := httptest.NewServer(hook)
-	t.Cleanup(server.Close)
-	file := filepath.Join(x.dir, "notify.yaml")
-	write(t, file, `receivers: [{url: "`+server.URL+`", each: true, labels: {page: "yes"}, body: "{{json (index .Notices 0).Job}}"}]`)
-	pod := func(bin, name string, args ...string) *proctest.Pod {
-		return startServing(t, bin, x.s, name, append(args, "--label", "zone=a", "--notify-file", file)...)
-	}
-
-	p := pod(released, "before")
-	want := x.leaveWork(released)
-	hook.recoverAfterRefusal(t, p.Kill)
-	x.unblock()
-	x.compareState(released, current)
-
-	want["down"], want["waiter"], want["cleanup"] = 2, 1, 1
-	for i, bin := range []string{current, released} {
-		p = pod(bin, fmt.Sprint("after-", i), "--queues", "default,later")
-		x.expect(want)
-		for _, job := range []string{"up", "waiter", "everywhere"} {
-			x.do(bin, "job run "+job)
-			want[job]++
+// testStoredFeatures returns a check that kills a pod of the release that has unfinished work in
+// concurrency groups, job chains and notifications. The current version must read the same state and
+// finish the work exactly once.
+func testStoredFeatures(commit string) storeCheck {
+	return func(t *testing.T, s store, released, current string) {
+		x, hook := newScenario(t, s), &webhook{refuse: "unreported", accepted: map[string]int{}}
+		server := httptest.NewServer(hook)
+		t.Cleanup(server.Close)
+		file := filepath.Join(x.dir, "notify.yaml")
+		write(t, file, `receivers: [{url: "`+server.URL+`", each: true, labels: {page: "yes"}, body: "{{json (index .Notices 0).Job}}"}]`)
+		pod := func(bin, name string, args ...string) *proctest.Pod {
+			return startServing(t, bin, x.s, name, append(args, "--label", "zone=a", "--notify-file", file)...)
 		}
-		want["down"]++
-		x.do(bin, "job run belfry:notify")
-		x.expect(want)
-		x.pending(bin, 0, "up", "down", "cleanup", "holder", "waiter", "everywhere", "belfry:notify")
-		stop(p)
-		x.expect(want)
-		hook.expect(t, map[string]int{"reported": 1, "unreported": 1})
+
+		p := pod(released, "before")
+		want := x.leaveWork(released)
+		hook.recoverAfterRefusal(t, p.Kill)
+		x.unblock()
+		x.compareState(released, current)
+
+		want["down"], want["waiter"], want["cleanup"] = 2, 1, 1
+		for i, bin := range readers(commit, released, current) {
+			p = pod(bin, fmt.Sprint("after-", i), "--queues", "default,later")
+			x.expect(want)
+			for _, job := range []string{"up", "waiter", "everywhere"} {
+				x.do(bin, "job run "+job)
+				want[job]++
+			}
+			want["down"]++
+			x.do(bin, "job run belfry:notify")
+			x.expect(want)
+			x.pending(bin, 0, "up", "down", "cleanup", "holder", "waiter", "everywhere", "belfry:notify")
+			stop(p)
+			x.expect(want)
+			hook.expect(t, map[string]int{"reported": 1, "unreported": 1})
+		}
 	}
 }
 

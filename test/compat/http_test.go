@@ -1,22 +1,17 @@
 package compat_test
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/belfry-io/belfry/backend/memory"
-	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
-	"github.com/belfry-io/belfry/web"
 )
 
 // requests are sent to both versions in this order. Each line has the expected status, the method,
@@ -47,10 +42,7 @@ const requests = `
 204 DELETE /jobs/a
 204 DELETE /calendars/holidays
 404 GET /jobs/nobody
-`
-
-// operationRequests use the routes that version 0.3.0 added.
-const operationRequests = `201 POST /tasks {"handler":"log","id":"a","queue":"none","at":"2099-01-01T00:00:00Z"}
+201 POST /tasks {"handler":"log","id":"a","queue":"none","at":"2099-01-01T00:00:00Z"}
 200 GET /tasks
 200 GET /jobs/log,a
 200 PATCH /tasks/log,a {"at":"2099-02-01T00:00:00Z"}
@@ -69,18 +61,12 @@ const operationRequests = `201 POST /tasks {"handler":"log","id":"a","queue":"no
 200 GET /maintenance
 204 DELETE /maintenance/hold?queue=none
 204 DELETE /pods/pod/cordon
-`
-
-// laneRequests use the routes that version 0.4.0 added.
-const laneRequests = `200 POST /task-batches {"tasks":[{"handler":"log","id":"b","queue":"none","group":"g","ordered":true},{"id":"c"}]}
+200 POST /task-batches {"tasks":[{"handler":"log","id":"b","queue":"none","group":"g","ordered":true},{"id":"c"}]}
 200 GET /tasks?state=waiting
 200 POST /task-changes {"action":"cancel","queue":"none"}
 404 GET /tasks/log,nobody/outcome
 200 GET /me
-`
-
-// overrideRequests use the routes that version 0.5.0 added.
-const overrideRequests = `200 PUT /groups/db/override {"limit":1,"reason":"campaign"}
+200 PUT /groups/db/override {"limit":1,"reason":"campaign"}
 200 PUT /queues/none/override {"rate":"50/1s"}
 200 GET /task-groups
 200 GET /maintenance
@@ -93,13 +79,8 @@ const overrideRequests = `200 PUT /groups/db/override {"limit":1,"reason":"campa
 422 POST /jobs/resend/runs {"params":{"nobody":"1"}}
 `
 
-// testHTTP returns a check that compares the OpenAPI description, the metrics and the responses to
-// the requests in script.
-func testHTTP(script string) check {
-	return func(t *testing.T, released, current string) { compareHTTP(t, released, current, script) }
-}
-
-func compareHTTP(t *testing.T, released, current, script string) {
+// testHTTP compares the OpenAPI description, the metrics and the responses to requests.
+func testHTTP(t *testing.T, released, current string) {
 	old, now := startAPI(t, released), startAPI(t, current)
 	checkKept(t, "OpenAPI", 500, old.contract(t), now.contract(t))
 	checkKept(t, "metrics", 40, old.metrics(t), now.metrics(t))
@@ -108,10 +89,13 @@ func compareHTTP(t *testing.T, released, current, script string) {
 			t.Errorf("GET %s: status %d", path, a.code)
 		}
 	}
-	for line := range strings.Lines(strings.TrimSpace(script)) {
+	for line := range strings.Lines(strings.TrimSpace(requests)) {
 		f := append(strings.SplitN(strings.TrimSpace(line), " ", 4), "")
 		status, method, path, body := f[0], f[1], "/api/v1"+f[2], f[3]
 		a, b := old.request(t, method, path, body), now.request(t, method, path, body)
+		if b.code != a.code && isDeliberate(line) {
+			continue
+		}
 		if fmt.Sprint(a.code) != status || b.code != a.code {
 			t.Errorf("%s: status %d, in the release %d, want %s\n%s", a.line, b.code, a.code, status, b.out)
 		}
@@ -119,29 +103,6 @@ func compareHTTP(t *testing.T, released, current, script string) {
 			t.Errorf("%s: %s", a.line, what)
 		}
 	}
-}
-
-// TestPerJobMetric checks the per-job metric using the library. The binary of version 0.2.0 does
-// not expose that metric, so testHTTP cannot compare it.
-func TestPerJobMetric(t *testing.T) {
-	t.Parallel()
-	s, err := core.New(memory.New(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.Handle("a", func(context.Context, core.Run) error { return nil })
-	if err := s.Put(t.Context(), core.Job{ID: "a", Schedule: core.Every(time.Second)}); err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan error)
-	go func() { done <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-done })
-	metrics := web.NewMetrics()
-	metrics.JobLabel = true
-	server := httptest.NewServer(web.Handler(s, &web.Options{Metrics: metrics}))
-	t.Cleanup(server.Close)
-	const series = `belfry_job_last_success_timestamp_seconds{belfry_job="a"}`
-	waitfor.Condition(t, "the metrics have "+series, func() bool { return slices.Contains(api(server.URL).metrics(t), series) })
 }
 
 // checkKept checks that every item in before is also in after. To catch an empty comparison, it
@@ -152,10 +113,21 @@ func checkKept(t *testing.T, what string, least int, before, after []string) {
 		t.Errorf("%s: only %d items in the release", what, len(before))
 	}
 	for _, item := range before {
-		if !slices.Contains(after, item) {
+		if !slices.Contains(after, item) && !isDeliberate(item) {
 			t.Errorf("%s: %s is gone", what, item)
 		}
 	}
+}
+
+// sharedToken gives read-write access to every server that the tests start.
+const sharedToken = "a-shared-token-of-more-than-thirty-two-bytes"
+
+// sharedTokenFile returns a file for --http-token-file.
+func sharedTokenFile(t *testing.T) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "shared-token")
+	write(t, file, sharedToken)
+	return file
 }
 
 // An api is the base URL of a pod's HTTP server.
@@ -166,14 +138,14 @@ type api string
 func startAPI(t *testing.T, bin string) api {
 	t.Helper()
 	x, addr := newScenario(t, redisStore(t)), proctest.QuietAddr(t)
-	startServing(t, bin, x.s, "pod", "--http", addr)
+	startServing(t, bin, x.s, "pod", "--http", addr, "--http-token-file", sharedTokenFile(t), "--http-job-metrics")
 	x.do(bin, `job add fails --schedule manual --group db --retry-max 1 --retry-delay 100ms -- sh -c "echo broken; exit 3"
 		job add works --schedule manual -- sleep 0.01
 		job run fails
 		job run works`)
 	x.pending(bin, 0, "fails", "works")
 	a := api("http://" + addr)
-	for _, sample := range []string{`outcome="failed"} 1`, `outcome="succeeded"} 1`, `belfry_jobs{state="failing"} 1`, "belfry_running 0"} {
+	for _, sample := range []string{`outcome="failed"} 1`, `outcome="succeeded"} 1`, `belfry_jobs{state="failing"} 1`, "belfry_running 0", "belfry_job_last_success"} {
 		waitfor.Condition(t, "the metrics have "+sample, func() bool {
 			return strings.Contains(a.request(t, http.MethodGet, "/metrics", "").out, sample)
 		})
@@ -183,10 +155,10 @@ func startAPI(t *testing.T, bin string) api {
 
 func (a api) request(t *testing.T, method, path, body string) result {
 	t.Helper()
-	return a.requestAs(t, "", method, path, body)
+	return a.requestAs(t, sharedToken, method, path, body)
 }
 
-// requestAs sends a request with a bearer token, unless the token is empty.
+// requestAs sends a request with a bearer token.
 func (a api) requestAs(t *testing.T, token, method, path, body string) result {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, string(a)+path, strings.NewReader(body))
@@ -194,9 +166,7 @@ func (a api) requestAs(t *testing.T, token, method, path, body string) result {
 		t.Fatal(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
+	req.Header.Set("Authorization", "Bearer "+token)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)

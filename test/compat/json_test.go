@@ -14,7 +14,7 @@ var loadFields = []string{"idle", "late_ms", "skew_ms"}
 
 // lacks returns the incompatibilities between two JSON values: fields of before that are missing
 // from after or have a different type. If same is true, the values must also be equal, except in
-// the fields named in changing.
+// the fields named in changing. A field that [breaks] lists may be missing.
 func lacks(path string, before, after any, same bool, changing ...string) []string {
 	switch b := before.(type) {
 	case map[string]any:
@@ -29,7 +29,7 @@ func lacks(path string, before, after any, same bool, changing ...string) []stri
 		for _, name := range slices.Sorted(maps.Keys(b)) {
 			v, ok := a[name]
 			switch {
-			case !ok && slices.Contains(loadFields, name):
+			case !ok && (slices.Contains(loadFields, name) || isDeliberate(path+"."+name)):
 			case !ok:
 				all = append(all, path+"."+name+" is gone")
 			case slices.Contains(changing, name):

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -51,13 +52,6 @@ func (x *scenario) importLaneJobs(bin string) {
 // testStoredLanes checks that one version continues with the waiting tasks, the marker of a discarded
 // task and the half-complete join that another version has left.
 func testStoredLanes(t *testing.T, s store, writer, reader string) {
-	handOverLanes(t, s, writer, reader, "")
-}
-
-// handOverLanes is testStoredLanes for a reader that may need a lower level. undo is the command
-// with which the writer then lowers the level, or "".
-func handOverLanes(t *testing.T, s store, writer, reader, undo string) {
-	t.Helper()
 	const discarded = "task enqueue --id discarded --discard -- sh DIR/program"
 	x := newScenario(t, s)
 	p := startServing(t, writer, s, "writer")
@@ -72,15 +66,10 @@ func handOverLanes(t *testing.T, s store, writer, reader, undo string) {
 	x.do(writer, "maintenance hold --reason upgrade --drain\n"+laneTasks)
 	before := must(t, writer, s, "task list -o json").json(t)
 	stop(p)
-	x.do(writer, undo)
 
 	startServing(t, reader, s, "reader")
 	for _, what := range lacks("$", before, must(t, reader, s, "task list -o json").json(t), true) {
-		// The undo converts the records, and version 0.4.0 does not show tickets.
-		downgraded := strings.Contains(what, ".version is ") || strings.HasSuffix(what, ".progress.ticket is gone")
-		if undo == "" || !downgraded {
-			t.Errorf("belfry task list: %s", what)
-		}
+		t.Errorf("belfry task list: %s", what)
 	}
 	x.do(reader, discarded+`
 		task enqueue --id debounced --debounce 1ms -- sh DIR/program
@@ -95,10 +84,9 @@ func handOverLanes(t *testing.T, s store, writer, reader, undo string) {
 	x.expectOrder("exec~one", "exec~two", "exec~three", "exec~four")
 }
 
-// testDowngradedLanes returns a check that the release runs all of that when the current version has
-// stored it.
-func testDowngradedLanes(undo string) check {
-	return func(t *testing.T, released, current string) { handOverLanes(t, redisStore(t), current, released, undo) }
+// testDowngradedLanes checks that the release runs all of that when the current version has stored it.
+func testDowngradedLanes(t *testing.T, released, current string) {
+	testStoredLanes(t, redisStore(t), current, released)
 }
 
 // testMixedLanes lets both versions enqueue and run tasks at once, and feed one join.
@@ -122,19 +110,25 @@ func testMixedLanes(t *testing.T, s store, released, current string) {
 	x.expectOrder(ordered...)
 }
 
-// testRepeatedPut checks that neither version rewrites the unchanged definitions of the other.
-func testRepeatedPut(t *testing.T, released, current string) {
-	for _, bins := range [][2]string{{released, current}, {current, released}} {
-		x := newScenario(t, redisStore(t))
-		x.importLaneJobs(bins[0])
-		x.do(bins[0], `job add typed --every 1h --handler log --payload {"message":"a&b"}`)
-		spaced := core.Bytes([]byte(`{"message": "a&b"}`))
-		x.check(x.scheduler().Put(t.Context(), core.Job{ID: "bytes", Handler: "log", Schedule: core.Manual(), Payload: spaced}))
-
-		expectUnmodified := x.watch("orders", "report", "poll", "union", "typed", "bytes")
-		x.importLaneJobs(bins[1])
-		x.do(bins[1], `job update typed --payload {"message":"a&b"}
-			job update bytes --handler log`)
-		expectUnmodified()
+// testStoredBacklog checks that the current version runs the tasks that version 0.3.0, which had no
+// lanes, has left waiting.
+func testStoredBacklog(t *testing.T, released, current string) {
+	x := newScenario(t, redisStore(t))
+	want := map[string]int{}
+	for i, flags := range []string{"", "--priority 7", "--group db", "--group api --group-rate 9/1s", "--at +1s"} {
+		x.do(released, fmt.Sprintf("task enqueue --id task%d %s -- sh DIR/program", i, flags))
+		want[fmt.Sprint("exec~task", i)] = 1
 	}
+
+	// The release parks a task in a line of its own numbering, with the due time in seconds.
+	store := x.open()
+	recs, err := store.Get(t.Context(), core.GetQuery{Keys: []string{"job/exec~task2"}})
+	x.check(err)
+	parked := core.Record{Queue: "~waiting", Due: time.UnixMicro(12345<<32 | time.Now().Unix()), State: recs[0].State}
+	applied, err := store.Apply(t.Context(), []core.Op{{Old: recs[0], New: parked}})
+	x.check(err)
+	x.check(applied.Results[0].Err)
+
+	startServing(t, current, x.s, "new")
+	x.expect(want)
 }

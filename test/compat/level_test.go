@@ -10,62 +10,35 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// TestRelease_Levels runs the checks of version 0.5.0 that the CI tier has no time for.
-func TestRelease_Levels(t *testing.T) {
-	t.Parallel()
-	const commit = proctest.FifthRelease
-	released, current := proctest.BuildReleased(t, commit), proctest.BuildBelfry(t)
-	for name, c := range map[string]check{
-		"stored-lanes-level-1":    storeCheck(testStoredLanes).at(1).on(commit, 1, "etcd", "raft"),
-		"mixed-overrides-level-1": storeCheck(testMixedOverrides).at(1).on(commit, 1, "redis"),
-		"remote-outputs":          testRemoteOutputs(linesWithOverrides),
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c(t, released, current)
-		})
-	}
-}
-
-// TestRelease_FinishUpgrade upgrades a store of version 0.4.0 while a producer of that version keeps
-// enqueuing ordered tasks, and kills the last step midway.
-func TestRelease_FinishUpgrade(t *testing.T) {
-	t.Parallel()
-	released, current := proctest.BuildReleased(t, proctest.FourthRelease), proctest.BuildBelfry(t)
-	server := proctest.StartRedis(t)
-	x := newScenario(t, serverStore("redis", server.URL("")))
+// testFinishUpgrade raises the level of a store of version 0.4.0 while a producer keeps enqueuing
+// ordered tasks, and kills the first attempt midway.
+func testFinishUpgrade(t *testing.T, released, current string) {
+	x := newScenario(t, redisStore(t))
 	want := x.enqueueGroups(released, "held", 3000) // more than one part of the step moves
 	x.do(released, "maintenance hold --queue held --reason backlog")
-	p := x.startProducer(released)
+	p := x.startProducer(current)
 	p.await(20)
 
-	serve := func(bin, name string) *proctest.Pod {
-		defer p.await(10)
-		return startServing(t, bin, x.s, name, "--queues", "default,held", "--concurrency", "8", "--session-ttl", waitfor.Limit.String())
-	}
-	for i, old := range []*proctest.Pod{serve(released, "old0"), serve(released, "old1")} {
-		x.expectReply(current, "upgrade finish", 1, "old1; upgrade or stop them")
-		stop(old)
-		serve(current, fmt.Sprint("new", i))
+	for _, name := range []string{"new0", "new1"} {
+		startServing(t, current, x.s, name, "--queues", "default,held", "--concurrency", "8", "--session-ttl", waitfor.Limit.String())
+		p.await(10)
 	}
 	if r := call(t, current, x.dir, x.s.client, "doctor"); !strings.Contains(r.out, "notice: upgrade: no older pod") {
 		t.Errorf("the upgrade is not mentioned: %+v", r)
 	}
 
-	x.killMidway(current, server.Addr)
+	x.killMidway(current, strings.TrimPrefix(x.s.client, "redis://"))
 	x.do(current, "upgrade finish")
 	if status := must(t, current, x.s, "upgrade status").out; strings.Contains(status, "do:") {
 		t.Errorf("the upgrade is not finished: %s", status)
 	}
-	x.do(released, "task cancel exec~task0\ntask reschedule exec~task1 --at +1s")
+	x.do(current, "task cancel exec~task0\ntask reschedule exec~task1 --at +1s")
 	delete(want, "exec~task0")
 	p.await(40)
-	x.do(released, "maintenance resume --queue held")
+	x.do(current, "maintenance resume --queue held")
 	p.await(40)
 
 	groups := p.stop()
@@ -77,25 +50,6 @@ func TestRelease_FinishUpgrade(t *testing.T) {
 	x.expect(want)
 	for _, ids := range groups {
 		x.expectOrder(ids...)
-	}
-}
-
-// TestRelease_OlderPodAfterUpgrade checks that a pod that cannot see the groups stalls none of them.
-func TestRelease_OlderPodAfterUpgrade(t *testing.T) {
-	t.Parallel()
-	released, current := proctest.BuildReleased(t, proctest.FourthRelease), proctest.BuildBelfry(t)
-	x := newScenario(t, redisStore(t))
-	want := x.enqueueGroups(current, core.DefaultQueue, 50)
-	startServing(t, released, x.s, "old")
-	startServing(t, current, x.s, "new")
-	x.expect(want)
-	x.expectReply(current, "doctor", 1, ": old\n  do: upgrade or stop these pods, or run belfry upgrade undo")
-}
-
-func (x *scenario) expectReply(bin, line string, code int, text string) {
-	x.t.Helper()
-	if r := call(x.t, bin, x.dir, x.s.client, line); r.code != code || !strings.Contains(r.out+r.errors, text) {
-		x.t.Fatalf("got %+v, want exit code %d and %q", r, code, text)
 	}
 }
 

@@ -95,7 +95,7 @@ func (x *scenario) expectViews(bin string, o *operations, ignored ...string) {
 func (x *scenario) useOperations(bin string, o *operations) {
 	x.t.Helper()
 	addr := proctest.QuietAddr(x.t)
-	p := startServing(x.t, bin, x.s, "reader", "--queues", "default,later,held", "--http", addr, "--http-require-token")
+	p := startServing(x.t, bin, x.s, "reader", "--queues", "default,later,held", "--http", addr, "--http-token-file", sharedTokenFile(x.t))
 	x.unblock()
 	x.do(bin, `task enqueue --id done -- sh DIR/program
 		task retry exec~failed

@@ -68,10 +68,7 @@ job delete hello -o json
 job delete hello
 job lost
 job list --nonsense
-`
-
-// featureLines lists commands that use the features added in version 0.2.0.
-const featureLines = `calendar put holidays days.txt --dry-run -o json
+calendar put holidays days.txt --dry-run -o json
 calendar put holidays days.txt -o json
 calendar get holidays -o json
 calendar get nobody
@@ -92,10 +89,7 @@ job export -o json
 job delete up
 calendar delete holidays -o json
 notify test
-`
-
-// operationLines lists commands that use the features added in version 0.3.0.
-const operationLines = `task enqueue log --id later --at +24h --group api --group-rate 100/1m -o json
+task enqueue log --id later --at +24h --group api --group-rate 100/1m -o json
 task enqueue log --id later -o json
 task enqueue --id fails --retry-max 0 -o json -- false
 task enqueue
@@ -135,10 +129,7 @@ restore belfry.backup
 restore jobs.yaml --dry-run
 migrate --abandon
 migrate
-`
-
-// laneLines lists commands that use the features added in version 0.4.0.
-const laneLines = `task enqueue log --id first --queue none --group hooks --ordered --discard --deadline +1h -o json
+task enqueue log --id first --queue none --group hooks --ordered --discard --deadline +1h -o json
 task enqueue log --id soon --queue none --debounce 1h -o json
 task enqueue log --id soon --queue none --debounce 1h -o json
 task enqueue log --ordered
@@ -148,10 +139,7 @@ queues -o json
 task cancel --queue none --dry-run -o json
 task delete log~soon -o json
 archive list -o json
-`
-
-// overrideLines lists commands that use the features added in version 0.5.0.
-const overrideLines = `job check jobs.yaml -o json
+job check jobs.yaml -o json
 job check bad.yaml -o json
 job add resend --schedule manual --handler log --queue none --params "[{name: who}]" --description Text -o json
 job run resend --param who=ann -o json
@@ -171,8 +159,6 @@ upgrade status -o json
 upgrade finish -o json
 `
 
-const linesWithOverrides = commandLines + featureLines + operationLines + laneLines + overrideLines
-
 // A client runs the lines of a script on a store of its own.
 type client struct {
 	name     string
@@ -181,20 +167,17 @@ type client struct {
 	pods     string // the binary that runs the jobs
 }
 
-// testOutputs returns a check that each command in script keeps the release's exit code and JSON
-// fields.
-func testOutputs(script string) check {
-	return func(t *testing.T, released, current string) {
-		direct := func(name, bin string) client {
-			s := redisStore(t)
-			return client{name: name, bin: bin, url: s.client, store: s, pods: bin}
-		}
-		compareOutputs(t, slices.Collect(strings.Lines(strings.TrimSpace(script))), direct("release", released), direct("current version", current))
+// testOutputs checks that each of commandLines keeps the release's exit code and JSON fields.
+func testOutputs(t *testing.T, released, current string) {
+	direct := func(name, bin string) client {
+		s := redisStore(t)
+		return client{name: name, bin: bin, url: s.client, store: s, pods: bin}
 	}
+	compareOutputs(t, strings.Split(strings.TrimSpace(commandLines), "\n"), direct("release", released), direct("current version", current))
 }
 
-// compareOutputs checks that the other clients get the baseline's exit codes and JSON fields.
-func compareOutputs(t *testing.T, lines []string, baseline client, others ...client) {
+// compareOutputs checks that the other clients get the reference's exit codes and JSON fields.
+func compareOutputs(t *testing.T, lines []string, reference client, others ...client) {
 	t.Helper()
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "jobs.yaml"), "jobs:\n  - {id: a, schedule: every 1h, handler: log}\n  - {id: b, schedule: cron 0 3 * * * UTC, handler: log}\n")
@@ -202,14 +185,13 @@ func compareOutputs(t *testing.T, lines []string, baseline client, others ...cli
 	write(t, filepath.Join(dir, "days.txt"), holidays())
 	codes := map[int]int{}
 	for _, line := range lines {
-		line = strings.TrimSpace(line)
 		if directive, ok := directives[words(line)[0]]; ok {
-			for _, c := range append([]client{baseline}, others...) {
+			for _, c := range append([]client{reference}, others...) {
 				directive(c, t, words(line)[1:])
 			}
 			continue
 		}
-		old := call(t, baseline.bin, dir, baseline.url, line)
+		old := call(t, reference.bin, dir, reference.url, line)
 		codes[old.code]++
 		for _, c := range others {
 			for _, what := range differences(t, old, call(t, c.bin, dir, c.url, line)) {
@@ -226,6 +208,9 @@ func compareOutputs(t *testing.T, lines []string, baseline client, others ...cli
 func differences(t *testing.T, old, now result) []string {
 	t.Helper()
 	if old.code != now.code {
+		if isDeliberate(old.line) {
+			return nil
+		}
 		return []string{fmt.Sprintf("exit code %d, not %d\n%s%s", now.code, old.code, now.errors, old.errors)}
 	}
 	if !strings.HasSuffix(old.line, "-o json") && !strings.Contains(old.line, "-o json --") {
@@ -256,7 +241,6 @@ func (c client) finish(t *testing.T, jobs []string) {
 		})
 	}
 	stop(p)
-	// Version 0.2.0 leaves a session open if the pod stops during a heartbeat.
 	waitfor.Condition(t, "the stopped pods are no longer listed", func() bool {
 		return !slices.ContainsFunc(list(t, c.pods, c.store, "pods"), func(pod map[string]any) bool {
 			return pod["name"] == "worker" || pod["name"] == "brief"

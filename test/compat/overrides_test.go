@@ -7,12 +7,11 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// featureJobs defines jobs that need the features of version 0.5.0, in the queue QUEUE. They run the
-// scenario's program only if their input arrives unchanged.
+// featureJobs defines jobs with required features, in the queue QUEUE. The first job runs the
+// scenario's program only if its parameter arrives unchanged.
 const featureJobs = `jobs:
   - id: QUEUE/resend
     queue: QUEUE
@@ -22,59 +21,80 @@ const featureJobs = `jobs:
     params: [{name: who, pattern: "C-[0-9]+", required: true}]
     handler: exec
     payload: {argv: ['[ "$BELFRY_PARAM_WHO" = C-7 ] && sh DIR/program'], shell: true}
-  - id: QUEUE/literal
+  - id: QUEUE/steady
     queue: QUEUE
     schedule: manual
     retry: {max: 1, jitter: -1}
     handler: exec
-    payload: {argv: [sh, -c, 'grep -q "{text}" && sh "$0"', DIR/program], literal_stdin: "${text}"}
+    payload: {argv: [sh, DIR/program]}
 `
 
 // featureWork leaves runs of those jobs and tasks with overrides in the queue QUEUE.
 const featureWork = `job import DIR/jobs.yaml
 job run QUEUE/resend --param who=C-7
-job run QUEUE/literal
+job run QUEUE/steady
 queues set QUEUE --rate 50/1s --until +24h
 groups set QUEUE --hold --limit 2 --rate 100/1m --reason campaign
 task enqueue --id QUEUE-held --queue QUEUE --group QUEUE -- sh DIR/program
 task enqueue --id QUEUE-free --queue QUEUE -- sh DIR/program`
 
-// testMixedOverrides checks that each version reads and obeys the overrides, parameters and required
-// features that the other version has stored.
-func testMixedOverrides(t *testing.T, s store, released, current string) {
-	x := newScenario(t, s)
-	writers := map[string]string{"old": current, "new": released} // by the queue, which the other version serves
-	for queue, bin := range writers {
-		fill := strings.NewReplacer("QUEUE", queue, "DIR", x.dir)
-		write(t, filepath.Join(x.dir, "jobs.yaml"), fill.Replace(featureJobs))
-		x.do(bin, fill.Replace(featureWork))
-	}
-	for line, text := range map[string]string{"job get old/resend": "C-7", "job get new/resend": "C-7", "job export": "literal_stdin", "maintenance status": "campaign"} {
-		old := must(t, released, s, line+" -o json")
-		if !strings.Contains(old.out, text) {
-			t.Errorf("belfry %s does not show %s: %s", line, text, old.out)
-		}
-		for _, what := range lacks("$", old.json(t), must(t, current, s, line+" -o json").json(t), true) {
-			t.Errorf("belfry %s: %s", line, what)
-		}
-	}
+// storeOverrides stores featureJobs and featureWork for a queue.
+func (x *scenario) storeOverrides(bin, queue string) {
+	x.t.Helper()
+	fill := strings.NewReplacer("QUEUE", queue, "DIR", x.dir)
+	write(x.t, filepath.Join(x.dir, "jobs.yaml"), fill.Replace(featureJobs))
+	x.do(bin, fill.Replace(featureWork))
+}
 
-	startServing(t, released, s, "old", "--queues", "old")
-	startServing(t, current, s, "new", "--queues", "new")
-	want := map[string]int{"old/resend": 1, "old/literal": 1, "exec~old-free": 1, "new/resend": 1, "new/literal": 1, "exec~new-free": 1}
-	x.expect(want)
-	for queue, bin := range writers {
-		x.do(bin, "groups clear "+queue+" --hold")
-		want["exec~"+queue+"-held"] = 1
+// compareOverrides checks that both versions show the same jobs and overrides for a queue.
+func (x *scenario) compareOverrides(released, current, queue string) {
+	x.t.Helper()
+	for line, text := range map[string]string{"job get " + queue + "/resend": "C-7", "job export": "jitter", "maintenance status": "campaign"} {
+		old := must(x.t, released, x.s, line+" -o json")
+		if !strings.Contains(old.out, text) {
+			x.t.Errorf("belfry %s does not show %s: %s", line, text, old.out)
+		}
+		for _, what := range lacks("$", old.json(x.t), must(x.t, current, x.s, line+" -o json").json(x.t), true) {
+			x.t.Errorf("belfry %s: %s", line, what)
+		}
 	}
+}
+
+// obeyOverrides checks that a pod of one binary runs the work of a queue, and runs the held task only
+// after the client has cleared the hold.
+func (x *scenario) obeyOverrides(pod, client, queue string) {
+	x.t.Helper()
+	startServing(x.t, pod, x.s, queue, "--queues", queue)
+	want := map[string]int{queue + "/resend": 1, queue + "/steady": 1, "exec~" + queue + "-free": 1}
+	x.expect(want)
+	x.do(client, "groups clear "+queue+" --hold")
+	want["exec~"+queue+"-held"] = 1
 	x.expect(want)
 }
 
-// TestRelease_MixedRoster runs tasks on a fleet that is large enough to share its sessions through
+// testStoredOverrides checks that the current version reads and obeys the overrides, parameters and
+// required features that the release has stored.
+func testStoredOverrides(t *testing.T, released, current string) {
+	x := newScenario(t, redisStore(t))
+	x.storeOverrides(released, "stored")
+	x.compareOverrides(released, current, "stored")
+	x.obeyOverrides(current, current, "stored")
+}
+
+// testMixedOverrides checks that each version reads and obeys the overrides, parameters and required
+// features that the other version has stored in a shared store.
+func testMixedOverrides(t *testing.T, s store, released, current string) {
+	old, now := newScenario(t, s), newScenario(t, s)
+	old.storeOverrides(current, "old")
+	now.storeOverrides(released, "new")
+	old.compareOverrides(released, current, "old")
+	old.obeyOverrides(released, current, "old")
+	now.obeyOverrides(current, released, "new")
+}
+
+// testMixedRoster runs tasks on a fleet that is large enough to share its sessions through
 // the roster. Each version in turn writes the roster before pods of the other version join.
-func TestRelease_MixedRoster(t *testing.T) {
-	t.Parallel()
-	released, current := proctest.BuildReleased(t, proctest.FifthRelease), proctest.BuildBelfry(t)
+func testMixedRoster(t *testing.T, released, current string) {
 	for name, c := range map[string]struct{ author, joiner string }{"released": {released, current}, "current": {current, released}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

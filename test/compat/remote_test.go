@@ -15,26 +15,24 @@ func serve(t *testing.T, bin string, s store, name, token string) store {
 	t.Helper()
 	addr, file := proctest.QuietAddr(t), filepath.Join(t.TempDir(), "token")
 	write(t, file, token)
-	startServing(t, bin, s, name, "--queues", "none", "--http", addr, "--http-require-token")
+	startServing(t, bin, s, name, "--queues", "none", "--http", addr, "--http-token-file", sharedTokenFile(t))
 	return serverStore("http", "http://"+addr+"?token_file="+url.QueryEscape(file))
 }
 
-// testRemoteOutputs returns a check of the protocol between the CLI and a server. Each mix of
+// testRemoteOutputs checks the protocol between the CLI and a server. Each mix of
 // versions must give the exit codes and JSON fields that the release's CLI gets from its own server.
-func testRemoteOutputs(script string) check {
-	return func(t *testing.T, released, current string) {
-		remote := func(name, cli, server string) client {
-			s := redisStore(t)
-			token := newScenario(t, s).field(server, "token create ops --role admin", "secret").(string)
-			return client{name: name, bin: cli, url: serve(t, server, s, "server", token).client, store: s, pods: server}
-		}
-		lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(script), "\n"), func(line string) bool {
-			command := words(line)[0]
-			return directives[command] == nil && !slices.Contains(clientCommands, command)
-		})
-		compareOutputs(t, lines, remote("release", released, released),
-			remote("released CLI, current server", released, current), remote("current CLI, released server", current, released))
+func testRemoteOutputs(t *testing.T, released, current string) {
+	remote := func(name, cli, server string) client {
+		s := redisStore(t)
+		token := newScenario(t, s).field(server, "token create ops --role admin", "secret").(string)
+		return client{name: name, bin: cli, url: serve(t, server, s, "server", token).client, store: s, pods: server}
 	}
+	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(commandLines), "\n"), func(line string) bool {
+		command := words(line)[0]
+		return directives[command] == nil && !slices.Contains(clientCommands, command)
+	})
+	compareOutputs(t, lines, remote("release", released, released),
+		remote("released CLI, current server", released, current), remote("current CLI, released server", current, released))
 }
 
 // testRemoteValues checks that each version's CLI gets the stored values from the other version's

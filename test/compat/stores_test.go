@@ -11,6 +11,8 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
+var backends = []string{"redis", "etcd", "raft"}
+
 // A store is a backend that pods of both versions share.
 type store struct {
 	kind   string             // redis, etcd or raft
@@ -28,9 +30,10 @@ func serverStore(kind, url string) store {
 	return store{kind: kind, client: url, pod: func(int) string { return url }}
 }
 
+// redisStore starts a server with an append-only file, which every version accepts with a plain URL.
 func redisStore(t *testing.T) store {
 	t.Helper()
-	return serverStore("redis", proctest.StartRedis(t).URL(""))
+	return serverStore("redis", "redis://"+proctest.StartRedis(t, "--appendonly", "yes").Addr)
 }
 
 // etcdStore starts an etcd server that the release supports. Newer servers do not tell the pods of
@@ -62,7 +65,7 @@ func raftStore(t *testing.T, pods int) store {
 // A storeCheck is a [check] that works with any backend.
 type storeCheck func(t *testing.T, s store, released, current string)
 
-// at returns a check that runs c on a store at level 1 or 2. Both versions must report that level
+// at returns a check that runs c on a store at level 1 or 2. The store must still have that level
 // afterwards, so on Raft c must leave its only pod running.
 func (c storeCheck) at(level int) storeCheck {
 	return func(t *testing.T, s store, released, current string) {
@@ -77,10 +80,8 @@ func (c storeCheck) at(level int) storeCheck {
 			x.do(released, "upgrade undo")
 		}
 		c(t, s, released, current)
-		for _, bin := range []string{released, current} {
-			if got := x.field(bin, "upgrade status", "level"); got != float64(level) {
-				t.Errorf("the store has level %v, want %d", got, level)
-			}
+		if got := x.field(current, "upgrade status", "level"); got != float64(level) {
+			t.Errorf("the store has level %v, want %d", got, level)
 		}
 	}
 }

@@ -83,23 +83,25 @@ func (x *scenario) sealed(s core.Store, id string) bool {
 	return false
 }
 
-// testResumedMigration checks that the current version finishes a migration that the release began,
-// and that neither version changes the old store afterwards.
-func testResumedMigration(t *testing.T, released, current string) {
-	from := newScenario(t, redisStore(t))
-	to := from.on(redisStore(t))
-	o := from.interruptMigration(released, to.s)
+// testResumedMigration returns a check that the current version finishes a migration that the release
+// began, and that the old store refuses changes afterwards.
+func testResumedMigration(commit string) check {
+	return func(t *testing.T, released, current string) {
+		from := newScenario(t, redisStore(t))
+		to := from.on(redisStore(t))
+		o := from.interruptMigration(released, to.s)
 
-	if action := from.field(current, migrateLine(from.s, to.s), "action"); action != core.MigrateResume {
-		t.Errorf("the action of the second migration is %v, want %s", action, core.MigrateResume)
-	}
-	for _, bin := range []string{released, current} {
-		if a := call(t, bin, from.dir, from.s.client, "job pause billing/report"); a.code != 1 || !strings.Contains(a.errors, "moved") {
-			t.Errorf("a change in the old store: %+v", a)
+		if action := from.field(current, migrateLine(from.s, to.s), "action"); action != core.MigrateResume {
+			t.Errorf("the action of the second migration is %v, want %s", action, core.MigrateResume)
 		}
+		for _, bin := range readers(commit, released, current) {
+			if a := call(t, bin, from.dir, from.s.client, "job pause billing/report"); a.code != 1 || !strings.Contains(a.errors, "moved") {
+				t.Errorf("a change in the old store: %+v", a)
+			}
+		}
+		to.expectTransferred(current, o, "migrated")
+		to.useOperations(current, o)
 	}
-	to.expectTransferred(current, o, "migrated")
-	to.useOperations(current, o)
 }
 
 // testAbandonedMigration checks that the current version recovers the records that the release has

@@ -9,9 +9,8 @@ import (
 
 const upgradePods = 4
 
-// testUpgrade performs a rolling upgrade from the release to the current version, followed by a
-// rolling downgrade, under a load of 100 triggers per second. No trigger may be missed or run
-// twice.
+// testUpgrade performs a rolling upgrade from the release to the current version, under a load of
+// 100 triggers per second. No trigger may be missed or run twice.
 func testUpgrade(t *testing.T, s store, released, current string) {
 	const rate = 100
 	var jobs strings.Builder
@@ -23,9 +22,7 @@ func testUpgrade(t *testing.T, s store, released, current string) {
 	for index := range upgradePods {
 		w.replace(index, current, "upgraded")
 	}
-	for index := range upgradePods {
-		w.replace(index, released, "downgraded")
-	}
+	must(t, current, s, "upgrade finish")
 	w.verify(current)
 	w.expectBalanced(current, rate)
 	w.stop()

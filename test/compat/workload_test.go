@@ -35,7 +35,7 @@ func startWorkload(t *testing.T, s store, current, jobs string, bins ...string) 
 	dir := t.TempDir()
 	w, file := &workload{t: t, s: s, current: current, log: filepath.Join(dir, "evidence")}, filepath.Join(dir, "jobs.yaml")
 	write(t, file, jobs)
-	w.pods = append(w.pods, w.start(bins[0], 0, "first", "--leader", "--jobs-file", file, "--for", "1h"))
+	w.pods = append(w.pods, w.start(bins[0], 0, "first", "--jobs-file", file, "--for", "1h"))
 	for index := 1; index < len(bins); index++ {
 		w.pods = append(w.pods, w.start(bins[index], index, "first"))
 	}
