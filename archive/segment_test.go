@@ -230,16 +230,6 @@ func TestCorruptSegmentIsNamedAndNotMerged(t *testing.T) {
 	})
 }
 
-func TestNothingIsPackedBesideAnOlderPod(t *testing.T) {
-	w := NewWriter(must(Open(t.TempDir(), nil)), nil)
-	for format, want := range []bool{true, false, true} {
-		w.noteFleet([]core.Pod{{ArchiveFormat: 2}, {ArchiveFormat: format}})
-		if w.packs.Load() != want {
-			t.Errorf("beside a pod with format %d, packing is %v", format, !want)
-		}
-	}
-}
-
 func FuzzSegment(f *testing.F) {
 	a := must(Open(f.TempDir(), nil))
 	c := packedChunk{attempt: 1, size: 2, lines: 1, data: []byte("a\n"), run: idOfRun("job", time.Unix(5, 0))}

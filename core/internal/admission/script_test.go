@@ -45,7 +45,7 @@ type scriptAttempt struct {
 // status if that has changed.
 //
 //	pod workers=                 start the pod "a" without peers
-//	peer NAME [failing] [busy] [stalled] [older] [isolating] [stuck=(TASK…)] [group=]
+//	peer NAME [failing] [busy] [stalled] [isolating] [stuck=(TASK…)] [group=]
 //	                             add or replace another pod; group is that of its stuck handlers
 //	stop NAME                    remove another pod
 //	queue rated|unrated          give the queue a rate, or remove it
@@ -139,7 +139,6 @@ func newPeer(t *testing.T, d *datadriven.TestData, name string) *fleet.Peer {
 	}}
 	peer.ID = name
 	peer.Status.SetCurrentGeneration()
-	peer.Status.Ejects = !d.HasArg("older")
 	if d.HasArg("busy") {
 		peer.Status.Flows = map[string]fleet.Flow{queue: {Started: 1}}
 	}

@@ -42,7 +42,7 @@ func somePods(n int) []Assignee {
 	return pods
 }
 
-func TestStickyAssignmentNeedsSupportOnAllPods(t *testing.T) {
+func TestOnePodCanRequestAStickyAssignment(t *testing.T) {
 	t.Parallel()
 	pods := somePods(3)
 	if isSticky(1000, pods) {
@@ -51,10 +51,6 @@ func TestStickyAssignmentNeedsSupportOnAllPods(t *testing.T) {
 	pods[1].sticky = StickyPeriod{BucketStart(1000), BucketStart(1010)}
 	if !isSticky(1000, pods) || isSticky(1010, pods) {
 		t.Error("it is not as a pod asks")
-	}
-	pods[2].version = 1
-	if isSticky(1000, pods) {
-		t.Error("the assignment is sticky although a version 0.1.0 pod does not support it")
 	}
 }
 
@@ -95,9 +91,9 @@ func TestStickyAssignmentChangesSlowly(t *testing.T) {
 	}
 }
 
-// The assignment must match the one in version 0.1.0, because pods of both versions run together
-// during an upgrade.
-func TestAssignmentMatchesVersion010(t *testing.T) {
+// The assignment must match the one in the previous release, because pods of both versions run
+// together during an upgrade.
+func TestAssignmentMatchesPreviousRelease(t *testing.T) {
 	t.Parallel()
 	d := New(Key{Queue: "default", Bucket: 1767225600}, 16, somePods(3))
 	want := [][]int{

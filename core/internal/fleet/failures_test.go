@@ -11,7 +11,6 @@ func TestEjectedPodsLeaveTheirShareOnlyIfOthersTakeIt(t *testing.T) {
 	pod := func(id string, failure Failure) *Peer {
 		peer := &Peer{Status: Info{Queues: []string{"q"}, Handlers: []string{"h"}}}
 		peer.Status.SetCurrentGeneration()
-		peer.Status.Ejects = id != "older"
 		peer.ID = id
 		failure.Queue, failure.Handler = "q", "h"
 		peer.Status.SetFailures([]Failure{failure})
@@ -25,7 +24,6 @@ func TestEjectedPodsLeaveTheirShareOnlyIfOthersTakeIt(t *testing.T) {
 		"beside a pod that is only failing": {pod("b", Failure{}), []string{"ejected"}},
 		"beside a pod that seeks a trial":   {pod("b", Failure{Ejected: 1, Trial: true}), []string{"ejected"}},
 		"beside an ejected pod":             {pod("b", Failure{Ejected: 1}), nil},
-		"beside an older pod":               {pod("older", Failure{}), nil},
 	} {
 		peers := []*Peer{ejected, c.other}
 		view := &View{All: peers, Eligible: peers}

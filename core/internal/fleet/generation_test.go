@@ -2,17 +2,11 @@ package fleet
 
 import "testing"
 
-func TestGenerationOfEachRelease(t *testing.T) {
+// A pod of version 0.6.0 must not count as outdated during a rolling upgrade.
+func TestGenerationOfVersion060(t *testing.T) {
 	t.Parallel()
-	for heartbeat, want := range map[string]Generation{
-		`{}`:                                  Version2,
-		`{"mv":true}`:                         Version3,
-		`{"mv":true,"lanes":true,"mon":true}`: Version4,
-		`{"mv":true,"lanes":true,"mon":true,"takes":true}`:           Version5,
-		`{"mv":true,"lanes":true,"mon":true,"takes":true,"ej":true}`: Version6,
-	} {
-		if info, err := DecodeInfo([]byte(heartbeat)); err != nil || info.Generation() != want {
-			t.Errorf("%s: got generation %d and the error %v, want %d", heartbeat, info.Generation(), err, want)
-		}
+	const heartbeat = `{"mv":true,"lanes":true,"mon":true,"takes":true,"ej":true}`
+	if info, err := DecodeInfo([]byte(heartbeat)); err != nil || info.Generation() != Version6 {
+		t.Errorf("got generation %d and the error %v, want %d", info.Generation(), err, Version6)
 	}
 }

@@ -226,10 +226,6 @@ func TestJoinCountsALateSuccessThroughOnEnd(t *testing.T) {
 	}
 
 	upstream.step(Event{Type: EventFinished, Run: &run, Claim: run.Claim, Kind: Succeeded, At: upstream.env.Now})
-	older, err := DecodeState([]byte(strings.Replace(string(EncodeState(&upstream.st)), `"joins"`, `"unknown"`, 1)))
-	if err != nil || len(older.UndeliveredRuns(upstream.spec)) > 0 {
-		t.Errorf("an older pod would trigger the jobs again, or fail: %v", err)
-	}
 	m.deliver(id)
 	m.deliver(id)
 	for _, job := range []string{"cleanup", "report"} {
