@@ -42,8 +42,8 @@ type ExecPayload struct {
 
 // Exec is the handler that runs external programs.
 type Exec struct {
-	// Environ is the environment that programs inherit, as "K=V" strings. Variables whose names
-	// start with BELFRY_ are removed, because they could reveal the password in the backend URL.
+	// Environ is the environment that programs inherit, as "K=V" strings. They inherit neither the
+	// variables whose names start with BELFRY_, nor those that the Secrets field lists.
 	Environ []string
 
 	// Allow is the list of programs that jobs may run. Each entry is an absolute path and may
@@ -243,7 +243,10 @@ func (p *ExecPayload) checkNUL() error {
 }
 
 func (e *Exec) environ(run core.Run, extra map[string]string) []string {
-	env := slices.DeleteFunc(slices.Clone(e.Environ), func(kv string) bool { return strings.HasPrefix(kv, "BELFRY_") })
+	env := slices.DeleteFunc(slices.Clone(e.Environ), func(kv string) bool {
+		name, _, _ := strings.Cut(kv, "=")
+		return e.Secrets.withholds(name)
+	})
 	for k, v := range extra {
 		env = append(env, k+"="+v)
 	}

@@ -21,6 +21,7 @@
 //
 //   - the job's secrets
 //   - each line of a secret, and each variable that matches [Secrets.Allow], if it has at least 4 bytes
+//   - each variable in [Secrets.Credentials], and the login in a proxy variable, if it has at least 8 bytes
 //   - the password and query of a secret URL, and for HTTP also its host and path
 //
 // Other transformations, and an encoding that is split across lines, are not masked. If cursor movement

@@ -17,6 +17,7 @@ import (
 
 // Secrets is an allowlist of the environment variables and files that jobs may read as secrets.
 // The allowlist prevents a job's author from using a secret to read arbitrary data on the pod.
+// Programs do not inherit the allowed variables, so a job receives only the secrets that it names.
 type Secrets struct {
 	// Environ holds the pod's environment as "K=V" strings. Variables that start with BELFRY_ are
 	// never given to a job.
@@ -28,6 +29,10 @@ type Secrets struct {
 	// Each entry is a pattern, such as "env:BACKUP_*" or "file:/run/secrets/*". The wildcard "*"
 	// matches any sequence of characters except a path separator.
 	Allow []string
+
+	// Credentials names further variables that programs do not inherit, because they hold the pod's
+	// own credentials. A job can use one as a secret only if Allow lists it too.
+	Credentials []string
 }
 
 // These prefixes identify the kind of a secret's source.
@@ -86,7 +91,7 @@ func (s *Secrets) read(m secretMap) (*runSecrets, error) {
 		s = &Secrets{}
 	}
 	k := m.placeholders()
-	k.inherited = s.variables()
+	k.ofPod = s.maskedVariables()
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		value, err := s.readSource("secrets."+name, m[name])
 		if err != nil {
@@ -98,18 +103,7 @@ func (s *Secrets) read(m secretMap) (*runSecrets, error) {
 }
 
 func (s *Secrets) allows(source string) bool {
-	return matchesAny(s.Allow, source) && !strings.HasPrefix(source, fromEnv+"BELFRY_")
-}
-
-// variables returns the values of all allowed environment variables that are long enough to mask.
-func (s *Secrets) variables() []string {
-	var values []string
-	for _, kv := range s.Environ {
-		if name, value, _ := strings.Cut(kv, "="); len(value) >= minFragment && s.allows(fromEnv+name) {
-			values = append(values, value)
-		}
-	}
-	return values
+	return matchesAny(s.Allow, source) && !strings.HasPrefix(source, fromEnv+ownPrefix)
 }
 
 func (s *Secrets) readSource(field, source string) (string, error) {
@@ -137,10 +131,10 @@ func (s *Secrets) readSource(field, source string) (string, error) {
 
 // runSecrets holds the secret values of one run.
 type runSecrets struct {
-	values    map[string]string
-	used      map[string]bool
-	inherited []string    // values of allowed variables; masked even if the payload does not use them
-	inURL     []urlSecret // set by fillURL
+	values map[string]string
+	used   map[string]bool
+	ofPod  []string    // forms of the pod's secret variables; masked even if the payload does not use them
+	inURL  []urlSecret // set by fillURL
 }
 
 // fill replaces each ${name} in text with the value of that secret. It leaves other ${...}
@@ -232,7 +226,9 @@ func (k *runSecrets) unused(places string) error {
 
 // forms returns the strings to mask in the run's output and error.
 func (k *runSecrets) forms() []string {
-	return maskedForms(slices.AppendSeq(slices.Concat(k.inherited, k.schemelessURLs()), maps.Values(k.values)))
+	forms := slices.Concat(k.ofPod, maskedForms(slices.AppendSeq(k.schemelessURLs(), maps.Values(k.values))))
+	slices.Sort(forms)
+	return slices.Compact(forms)
 }
 
 // appearIn reports whether text, a field after substitution, contains one of the payload's secrets.

@@ -51,7 +51,7 @@ func runTest(env *cmdutil.Env, c *cli.Context) error {
 	if !c.IsSet(FlagFile) {
 		return cmdutil.Usagef("--%s is missing; specify the file that lists the notification receivers for your pods", FlagFile)
 	}
-	config, err := ReadReceivers(env, c)
+	config, _, err := ReadReceivers(env, c)
 	if err != nil {
 		return err
 	}

@@ -18,15 +18,16 @@ func FileFlag() cli.Flag {
 // maxFileSize is the maximum size of a receivers file, in bytes.
 const maxFileSize = 1 << 20
 
-// ReadReceivers reads and parses the file given by --notify-file.
-func ReadReceivers(env *cmdutil.Env, c *cli.Context) (*notify.Config, error) {
+// ReadReceivers reads and parses the file given by --notify-file. It also returns the environment
+// variables that the file refers to, even if the file is invalid.
+func ReadReceivers(env *cmdutil.Env, c *cli.Context) (config *notify.Config, variables []string, err error) {
 	text, err := env.ReadInput(c.String(FlagFile), maxFileSize)
 	if err != nil {
-		return nil, cmdutil.Usagef("--%s: %w", FlagFile, err)
+		return nil, nil, cmdutil.Usagef("--%s: %w", FlagFile, err)
 	}
-	config, err := notify.Parse(text, env.LookupEnv)
-	if err != nil {
-		return nil, cmdutil.Usagef("--%s: %w", FlagFile, err)
+	variables = notify.Variables(text)
+	if config, err = notify.Parse(text, env.LookupEnv); err != nil {
+		return nil, variables, cmdutil.Usagef("--%s: %w", FlagFile, err)
 	}
-	return config, nil
+	return config, variables, nil
 }

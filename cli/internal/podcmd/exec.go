@@ -15,8 +15,8 @@ func execFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "no-exec", Usage: "disable the exec handler, so that jobs cannot run programs on this pod"},
 		&cli.StringFlag{Name: "exec-allow", Usage: "comma-separated `LIST` of programs that jobs may run, such as /usr/local/bin/backup,/opt/jobs/*; by default, any program is allowed"},
-		&cli.StringFlag{Name: "exec-env", Usage: "comma-separated `LIST` of environment variables that programs inherit from the pod, such as PATH,HOME,LC_*; by default, programs inherit all variables except BELFRY_*"},
-		&cli.StringFlag{Name: "secret-allow", Usage: "comma-separated `LIST` of environment variables and files that payloads may reference as secrets, such as env:BACKUP_*,file:/run/secrets/*; by default, no secrets are allowed"},
+		&cli.StringFlag{Name: "exec-env", Usage: "comma-separated `LIST` of environment variables that programs inherit from the pod, such as PATH,HOME,LC_*; by default, programs inherit all variables except BELFRY_*, those of --secret-allow and the pod's own credentials"},
+		&cli.StringFlag{Name: "secret-allow", Usage: "comma-separated `LIST` of environment variables and files that payloads may reference as secrets, such as env:BACKUP_*,file:/run/secrets/*; programs do not inherit these variables; by default, no secrets are allowed"},
 	}
 }
 
@@ -84,12 +84,17 @@ func (plan *podPlan) restrictExec(c *cli.Context) error {
 	return nil
 }
 
-// warnOfInheritedSecrets logs a warning if every program gets the variables that --secret-allow
-// marks as secrets. With --exec-env, the operator has chosen what programs inherit.
-func (plan *podPlan) warnOfInheritedSecrets() {
-	isVariable := func(source string) bool { return strings.HasPrefix(source, "env:") }
-	if plan.inherit == nil && slices.ContainsFunc(plan.secrets, isVariable) {
-		plan.options.Logger.Warn("every program inherits the secret variables of --secret-allow, even if its job does not use them; " +
-			"list the variables that programs need, as in --exec-env PATH,HOME")
+// credentials returns the variables through which the pod gets its own credentials, other than those
+// that start with BELFRY_.
+func (plan *podPlan) credentials(env *cmdutil.Env) []string {
+	names := slices.Concat(plan.notifyVariables, []string{"OTEL_EXPORTER_OTLP_HEADERS", "OTEL_EXPORTER_OTLP_TRACES_HEADERS"})
+	for _, name := range []string{"OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"} {
+		if address, _ := env.LookupEnv(name); strings.Contains(address, "@") { // the URL has a login
+			names = append(names, name)
+		}
 	}
+	if env.ArchiveOptions().MetadataCredentials {
+		names = append(names, "AWS_CONTAINER_AUTHORIZATION_TOKEN")
+	}
+	return names
 }

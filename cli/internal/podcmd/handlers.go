@@ -37,13 +37,12 @@ func chooseHandlers(list, dir string) ([]string, error) {
 // registerHandlers registers the selected handlers with s. stopping is closed when the pod begins
 // to shut down.
 func registerHandlers(env *cmdutil.Env, s *core.Scheduler, plan *podPlan, writer *evidence.Writer, stopping <-chan struct{}) {
-	secrets := &handlers.Secrets{Environ: env.Environ, Allow: plan.secrets}
+	secrets := &handlers.Secrets{Environ: env.Environ, Allow: plan.secrets, Credentials: plan.credentials(env)}
 	run := &handlers.Exec{Environ: plan.inherited(env.Environ), Stopping: stopping, Allow: plan.allow, Secrets: secrets}
 	request := &handlers.HTTP{Client: &http.Client{}, Version: env.Version, Secrets: secrets}
 	for _, name := range plan.handlers {
 		switch name {
 		case handlers.NameExec:
-			plan.warnOfInheritedSecrets()
 			s.Handle(name, run.Run)
 		case handlers.NameHTTP:
 			s.Handle(name, request.Run)

@@ -23,7 +23,7 @@ func (plan *podPlan) readNotify(env *cmdutil.Env, c *cli.Context) (err error) {
 	if !slices.Contains(plan.options.Queues, core.DefaultQueue) {
 		return cmdutil.Usagef("--%s: to send notifications, this pod must run jobs from the queue %q; add that queue to --queues", notifycmd.FlagFile, core.DefaultQueue)
 	}
-	plan.notify, err = notifycmd.ReadReceivers(env, c)
+	plan.notify, plan.notifyVariables, err = notifycmd.ReadReceivers(env, c)
 	plan.problems.set(problemNotify, err)
 	return nil
 }

@@ -84,6 +84,9 @@ type podPlan struct {
 	allow    []string // programs that exec may run; empty allows any
 	inherit  []string // patterns of the variables that programs inherit; nil means all
 	secrets  []string // variables and files that payloads may reference as secrets
+
+	notifyVariables []string // the variables that --notify-file refers to
+
 	evidence string
 	archive  *podArchive        // nil without --archive
 	web      *httpserver.Server // nil without --http
