@@ -10,7 +10,8 @@ import (
 // A Param declares a value that a user can set for one run of a job. See [Job.Params].
 //
 // Every value is one line of UTF-8 with at most 1 KiB, and the names and values of one run have at most
-// 4 KiB as JSON.
+// 4 KiB as JSON. If the job's handler is "exec", a text parameter without a pattern accepts only letters,
+// digits, the characters _ - . , : / @ + and its default.
 type Param struct {
 	Name    string   `json:"name"`              // up to 40 lowercase letters, digits and underscores, starting with a letter
 	Help    string   `json:"help,omitempty"`    // shown in the dashboard's form; up to 500 bytes

@@ -6,7 +6,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/joblinks"
 )
 
 // An auditList is one page of the audit log.
@@ -35,7 +34,7 @@ type rollbackBody struct {
 // A rollbackResponse holds the restored definition.
 type rollbackResponse struct {
 	Definition core.Job `json:"definition"`
-	Warnings   []string `json:"warnings,omitempty"` // a deleted job was restored without its counts, or a parameter is unrestricted
+	Warnings   []string `json:"warnings,omitempty"` // a deleted job was restored without its counts
 }
 
 func (q *request) rollback() (any, error) {
@@ -48,6 +47,5 @@ func (q *request) rollback() (any, error) {
 		return nil, err
 	}
 	_, warnings := explain.Rollback(q.Context(), q.api.s, job.ID)
-	warnings = append(warnings, joblinks.CheckParams(&job).Warnings()...)
 	return &rollbackResponse{Definition: job, Warnings: warnings}, nil
 }

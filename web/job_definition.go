@@ -21,7 +21,7 @@ type definitionResponse struct {
 	Changed []string `json:"changed,omitempty"` // fields that a PATCH changed
 	Ignored string   `json:"ignored,omitempty"` // why the definition was not stored
 
-	Warnings []string `json:"warnings,omitempty"` // joins and downstream jobs that cannot work with this definition, and unrestricted parameters
+	Warnings []string `json:"warnings,omitempty"` // joins and downstream jobs that cannot work with this definition
 
 	old, stored *core.Job // old is nil if the job is new
 }

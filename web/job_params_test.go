@@ -50,16 +50,14 @@ func TestRunWithParametersAndFindIt(t *testing.T) {
 	})
 }
 
-func TestStoringAnUnrestrictedParameterWarns(t *testing.T) {
+func TestTextParameterOfAnExecJobIsRestricted(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		const warning = `of send accepts white space or shell syntax`
+		const run = `{"params": {"who": "ann; id"}}`
 		b := newFixture(t, Options{})
-		b.want(201, warning, "PUT", "jobs/send", `{"schedule": "manual", "handler": "exec", "payload": {"argv": ["true"]}, "params": [{"name": "who"}]}`)
-		b.want(200, warning, "PATCH", "jobs/send", `{"description": "Sends."}`)
-		if w := b.send("PATCH", "/api/v1/jobs/send", `{"params": [{"name": "who", "pattern": "[a-z]+"}]}`); w.Code != 200 || strings.Contains(w.Body.String(), "warnings") {
-			t.Errorf("with a pattern: %d %s", w.Code, w.Body)
-		}
-		b.want(200, warning, "POST", "jobs/send/rollback", "")
+		b.want(201, "", "PUT", "jobs/send", `{"schedule": "manual", "handler": "exec", "payload": {"argv": ["true"]}, "params": [{"name": "who"}]}`)
+		b.want(422, "only letters, digits", "POST", "jobs/send/runs", run)
+		b.want(200, "", "PATCH", "jobs/send", `{"params": [{"name": "who", "pattern": ".+"}]}`)
+		b.want(202, "", "POST", "jobs/send/runs", run)
 	})
 }

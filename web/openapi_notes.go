@@ -49,7 +49,7 @@ The ID can also be a task's. These members describe the job's status:
 	"PUT /jobs/{id}": `
 A definition with an outdated revision, or a new one-off job whose time is older than its retention, is not
 stored. The status is then 200, with the reason in "ignored". "warnings" reports a join or downstream job that
-cannot work, and a text parameter of an exec job that is not restricted.`,
+cannot work.`,
 
 	"PATCH /jobs/{id}": `
 A payload is replaced as a whole. The response has the same warnings as for PUT.`,
@@ -65,7 +65,7 @@ that time in "fire".`,
 "params" sets the values of the job's parameters. Another payload needs the editor role.`,
 
 	"POST /jobs/{id}/rollback": `
-"warnings" reports that a restored job starts its counts at zero, and names unrestricted parameters.`,
+"warnings" reports that a restored job starts its counts at zero.`,
 
 	"GET /jobs/{id}/durations": `
 The response has up to 60 buckets for the runs that ended at or after "since" and before "until", and "notes"

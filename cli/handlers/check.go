@@ -36,7 +36,7 @@ func checkExec(run core.Run) error {
 	if err := p.check(mayBeProgram); err != nil {
 		return err
 	}
-	if err := p.bind(&run); err != nil {
+	if err := p.bind(&run, classOfDeclaration); err != nil {
 		return err
 	}
 	if err := secretMap(p.Secrets).check(); err != nil {

@@ -109,7 +109,7 @@ func (e *Exec) Run(ctx context.Context, run core.Run) error {
 	if err := p.check(exists); err != nil {
 		return err
 	}
-	if err := p.bind(&run); err != nil {
+	if err := p.bind(&run, classOfValue); err != nil {
 		return err
 	}
 	if err := e.checkAllowed(&p); err != nil {

@@ -41,16 +41,15 @@
 // A value arrives unchanged, and a reference to a secret in it is never replaced. In a JSON body, integers
 // and booleans have no quotes, and an empty integer is null.
 //
-// [Check] rejects the following uses of a parameter. If such a job is already stored, its runs fail before
-// they start a program. The check follows up to 10 launchers such as sudo, and up to 3 nested shells.
+// [Check] rejects the following uses of a parameter:
 //
 //   - A reference that is only a part of an argument, or is in a field that does not accept references.
-//   - Unrestricted text for a shell's -c, or for a tool such as ssh, also behind a launcher.
-//   - Any text for a tool such as curl, psql or docker.
-//   - A launcher whose last option could take the program as its argument, unless "--" follows that option.
-//   - A script with eval, with unrestricted text outside double quotes, or with text in arithmetic or as a
-//     variable's name.
-//   - An unquoted for list with text, unless its pattern admits only items that do not start with "-".
+//   - A reference in place of the program, and text in place of an interpreter's script or the host of ssh.
+//   - A reference to an unrestricted parameter, or its variable, anywhere after the name of a known shell,
+//     interpreter or ssh.
+//
+// A pod applies the same rules to each run, but judges the run's actual values, and trusts defaults and
+// choices.
 package handlers
 
 import (

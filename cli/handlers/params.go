@@ -7,11 +7,9 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/paramclass"
 )
 
 // A payload refers to a parameter as ${params.NAME}. A reference must be a whole argument, a whole
@@ -77,15 +75,6 @@ func (b *binder) forbidOutside(payload any, allowed ...string) {
 	}
 }
 
-// checkVariables rejects the variable of an undeclared parameter, which a script would take as empty.
-func (b *binder) checkVariables(field, text string) {
-	for _, variable := range anyVariable.FindAllString(text, -1) {
-		if !slices.ContainsFunc(b.declared, func(p core.Param) bool { return variableOf(p.Name) == variable }) {
-			b.fail(field, "no parameter has the variable "+variable, "write a declared name in uppercase letters")
-		}
-	}
-}
-
 // referredTo returns the parameter that the whole of text refers to, or nil.
 func (b *binder) referredTo(field, text string) *core.Param {
 	match := wholeReference.FindStringSubmatch(text)
@@ -99,42 +88,6 @@ func (b *binder) referredTo(field, text string) *core.Param {
 		return nil
 	}
 	return &b.declared[i]
-}
-
-// bind inserts the run's values into Argv, in which secrets are never replaced.
-func (p *ExecPayload) bind(run *core.Run) error {
-	if len(run.DeclaredParams) == 0 {
-		return nil
-	}
-	b := newBinder(run, `write ${params.NAME} as one whole argument, or read "$`+paramVariable+`NAME" in the program or script`)
-	b.forbidOutside(p, "argv")
-
-	check := commandCheck{params: map[string]paramclass.Class{}}
-	for i := range b.declared {
-		check.params[variableOf(b.declared[i].Name)] = paramclass.Of(&b.declared[i])
-	}
-	var command []word
-	if p.Shell {
-		command = []word{fixedWord("sh"), fixedWord("-c")}
-	}
-	for i, arg := range p.Argv {
-		field := "argv." + strconv.Itoa(i)
-		b.checkVariables(field, arg)
-		param := b.referredTo(field, arg)
-		if param == nil {
-			command = append(command, fixedWord(arg))
-			continue
-		}
-		command = append(command, word{taint: copyOf(check.params[variableOf(param.Name)]), text: arg, source: valueMark, variable: arg})
-		p.Argv[i] = b.values[param.Name]
-	}
-	if b.err != nil {
-		return b.err
-	}
-	if m := check.check(command); m != nil {
-		return payloadError("argv", m.problem, m.remedy)
-	}
-	return nil
 }
 
 // paramVariables returns the run's values as environment variables.

@@ -1,189 +1,114 @@
 package handlers
 
 import (
+	"fmt"
+	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/paramclass"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 )
 
-// An argument is data to the operating system, but some programs run their arguments or connect to
-// them. This file rejects the well-known cases. It cannot know what other programs do.
+// An argument is data to the operating system, but shells, interpreters and ssh can run theirs. This
+// file keeps unrestricted values away from those programs. It cannot know what other programs do.
 
-// A mistake is a use of a parameter that could let its value decide what runs.
-type mistake struct{ problem, remedy string }
+// interpreterName matches a shell, an interpreter or ssh, with an optional version and extension.
+var interpreterName = regexp.MustCompile(`^((sh|ash|bash|dash|ksh|mksh|zsh|csh|tcsh|fish|cmd|powershell|pwsh|ssh|` +
+	`python|pypy|perl|ruby|node|nodejs|deno|bun|php|lua|tclsh|rscript|[gmn]?awk)[0-9.]*(\.exe)?|.+\.(bat|cmd))$`)
 
-const (
-	useScriptFile = `run your own script file, which reads "$` + paramVariable + `NAME"`
-	restrictIt    = `restrict the parameter with a pattern such as "` + paramclass.ExamplePattern + `"`
-)
-
-func mayRun(program string, value word, remedy string) *mistake {
-	return &mistake{program + " could take the parameter in " + value.variable + " for code, a program or a host", remedy}
+func isInterpreter(arg string) bool {
+	return interpreterName.MatchString(strings.ToLower(path.Base(strings.ReplaceAll(arg, `\`, "/"))))
 }
 
-// A commandCheck checks a command of a job with parameters.
-type commandCheck struct {
-	params map[string]paramclass.Class // by variable
-
-	// doubtful is set if the first word of the command may be only an argument of another program.
-	// A value without shell syntax is then no reason to reject the job.
-	doubtful bool
-
-	launchers int // the number of enclosing launchers
-}
-
-var (
-	plainOption  = regexp.MustCompile(`^(-[uwOm]|-jar|-Xm[sx][0-9]+[kmgKMG]?|--max-old-space-size=[0-9]+)$`) // of an interpreter
-	scriptOption = regexp.MustCompile(`^-[a-zA-Z]*c[a-zA-Z]*$`)
-	inputOption  = regexp.MustCompile(`^(-[a-zA-Z]*s[a-zA-Z]*|--rcfile|--init-file)$`) // the next word is not the shell's script
-)
-
-// check returns a mistake if a parameter could decide what the command runs.
-func (c commandCheck) check(command []word) *mistake {
-	if len(command) == 0 {
+// bind inserts the run's values into Argv, in which secrets are never replaced.
+func (p *ExecPayload) bind(run *core.Run, classOf classifier) error {
+	if len(run.DeclaredParams) == 0 {
 		return nil
 	}
-	program, args := command[0], command[1:]
-	value := widest(args)
-	switch {
-	case program.hasValue():
-		return &mistake{"a parameter would choose the program through " + program.variable, "name the program in the job, and pass the value as an argument"}
-	case program.text == "eval" && value.hasValue():
-		return mayRun("eval", value, useScriptFile)
-	case program.text == "eval":
-		return &mistake{"eval could run a parameter", useScriptFile}
-	case program.is(shells):
-		return c.checkShell(program, args)
-	case program.unknown && len(args) > 1 && scriptOption.MatchString(args[0].text) && args[1].hasValue(): // such as "$SHELL"
-		return mayRun("a program with the option "+args[0].text, args[1], "name the program literally, not with a variable")
-	case program.is(interpreters) && value.hasValue() && !c.hasFile(program, args):
-		return mayRun(program.text, value, "start its arguments with the script file, -m MODULE or -jar FILE, or "+useScriptFile)
-	case program.is(launchers, launchersWithOperand):
-		return c.checkLauncher(program, args)
-	case program.is(lenientLaunchers) && value.hasValue():
-		c.doubtful = true
-		return c.checkLauncher(program, args)
-	case program.is(remoteShells) && value.may > paramclass.Fixed:
-		return c.checkRemoteShell(program, args)
-	case program.is(remoteShells, evaluators, inputEvaluators):
-		if !c.mayEvaluate(value.may) {
-			return mayRun(program.text, value, useScriptFile)
-		}
-		return c.checkEnvironmentUse(args)
+	b := commandBinder{
+		binder:  newBinder(run, `write ${params.NAME} as one whole argument, or read "$`+paramVariable+`NAME" in the program or script`),
+		classOf: classOf,
 	}
-	return checkNoVariables(args)
+	b.forbidOutside(p, "argv")
+	b.checkRestricted()
+	if p.Shell {
+		b.command = []string{"sh", "-c"}
+	}
+	for i, arg := range p.Argv {
+		p.Argv[i] = b.argument("argv."+strconv.Itoa(i), arg)
+	}
+	return b.err
 }
 
-// mayEvaluate reports whether an evaluator may receive values of a class.
-func (c commandCheck) mayEvaluate(class paramclass.Class) bool {
-	return class <= paramclass.Fixed || c.doubtful && class < paramclass.Text
+// A commandBinder binds the arguments of a command from left to right.
+type commandBinder struct {
+	*binder
+
+	classOf classifier
+	command []string // the words so far, before binding
 }
 
-// checkEnvironmentUse checks the arguments of a program that may pass its environment to a shell.
-func (c commandCheck) checkEnvironmentUse(args []word) *mistake {
-	if i := slices.IndexFunc(args, func(w word) bool { return w.is(shells) }); i >= 0 {
-		return c.check(args[i:])
+func (b *commandBinder) class(p *core.Param) valueClass { return b.classOf(p, b.values[p.Name]) }
+
+// checkRestricted repeats the scheduler's check of parameters without a pattern, which applies only if
+// the handler is registered under its usual name.
+func (b *commandBinder) checkRestricted() {
+	for i := range b.declared {
+		if p := &b.declared[i]; p.Pattern == "" && isText(p) && b.class(p) == unrestricted {
+			b.fail("argv", fmt.Sprintf("the value of the parameter %q is not allowed", p.Name), "use "+jobsyntax.RestrictedText)
+		}
 	}
-	return checkNoVariables(args)
 }
 
-// checkNoVariables rejects a variable that would either stay unexpanded or reach an unchecked shell.
-func checkNoVariables(args []word) *mistake {
-	for _, arg := range args {
-		if at := expandedVariable.FindStringIndex(arg.text); at != nil {
-			return &mistake{
-				"an argument has the parameter's variable " + anyVariable.FindString(arg.text[at[0]:]) + ", which belfry does not expand",
-				"write ${params.NAME} as one whole argument, or put the variable in double quotes in a shell script",
-			}
+// argument checks the next word of the command, and returns the word to pass.
+func (b *commandBinder) argument(field, arg string) string {
+	bound := arg
+	if param := b.referredTo(field, arg); param != nil {
+		if len(b.command) == 0 || b.class(param) != fixed && expectsCode(b.command) {
+			b.fail(field, "a parameter would choose the program, script or host through "+arg, "name it in the job, and pass the value as a later argument")
 		}
+		b.checkInterpreter(field, param)
+		bound = b.values[param.Name]
 	}
-	return nil
+	b.checkVariables(field, arg)
+	b.command = append(b.command, arg)
+	return bound
 }
 
-// hasFile reports whether an interpreter's script precedes the values.
-func (c commandCheck) hasFile(interpreter word, args []word) bool {
-	return startsWithFile(args) || c.doubtful && startsWithFile(skipOptions(interpreter, args, mayTakeArgument))
+// checkVariables checks the parameters' variables that an argument mentions.
+func (b *commandBinder) checkVariables(field, arg string) {
+	for _, variable := range anyVariable.FindAllString(arg, -1) {
+		i := slices.IndexFunc(b.declared, func(p core.Param) bool { return variableOf(p.Name) == variable })
+		if i < 0 { // a script would take it as empty
+			b.fail(field, "no parameter has the variable "+variable, "write a declared name in uppercase letters")
+			return
+		}
+		b.checkInterpreter(field, &b.declared[i])
+	}
+	if expandedVariable.MatchString(arg) && !slices.ContainsFunc(b.command, isInterpreter) {
+		b.fail(field, "a parameter's variable is not expanded here", b.remedy)
+	}
 }
 
-// startsWithFile reports whether an interpreter's arguments start with a fixed script, module or archive.
-func startsWithFile(args []word) bool {
-	for _, arg := range args {
-		if arg.hasValue() || !plainOption.MatchString(arg.text) {
-			return !arg.hasValue() && !arg.isOption() && arg.text != "" && arg.text != "/dev/stdin"
-		}
+// checkInterpreter rejects an unrestricted parameter after the name of an interpreter.
+func (b *commandBinder) checkInterpreter(field string, param *core.Param) {
+	if i := slices.IndexFunc(b.command, isInterpreter); i >= 0 && b.class(param) == unrestricted {
+		b.fail(field, fmt.Sprintf("the parameter %q accepts white space or shell syntax, which %s could run", param.Name, b.command[i]),
+			"narrow or remove its pattern, or read "+variableOf(param.Name)+" in a script file")
 	}
-	return false
 }
 
-// runsInput reports whether a command can run its standard input, or make arguments of it. The input
-// has values of the given class.
-func (c commandCheck) runsInput(command []word, class paramclass.Class) bool {
-	for len(command) > 0 && command[0].is(launchers, launchersWithOperand) {
-		args := command[1:]
-		inner := c.launched(command[0], args)
-		if inner == nil {
-			return true
-		}
-		if other := otherProgram(command[0], args, inner); other != nil && class == paramclass.Text {
-			inner, c.doubtful = other, true
-		}
-		command = inner
+// expectsCode reports whether the next word of a command is an interpreter's script, or the host of ssh.
+// After another program, a name such as "node" counts only with an option, because it may be a subcommand.
+func expectsCode(command []string) bool {
+	last := len(command) - 1
+	i := last
+	for i > 0 && strings.HasPrefix(command[i], "-") && !strings.HasPrefix(command[i], "--") {
+		i--
 	}
-	return len(command) > 0 && (command[0].is(remoteShells, inputEvaluators) || command[0].is(interpreters) && !c.hasFile(command[0], command[1:]))
-}
-
-func (c commandCheck) checkShell(shell word, args []word) *mistake {
-	inline := false
-	for i, arg := range args {
-		namesOption := i > 0 && args[i-1].isOption() && strings.HasSuffix(strings.ToLower(args[i-1].text), "o") // as in "-o pipefail"
-		switch {
-		case inline && !arg.isOption() && !namesOption && arg.may < paramclass.Text:
-			return c.checkScript(arg, args[i+1:])
-		case arg.hasValue():
-			return mayRun(shell.text, arg, `write a fixed script, and use "$`+paramVariable+`NAME" in it`)
-		case inputOption.MatchString(arg.text):
-			return &mistake{shell.text + " " + arg.text + " would run text that could contain a parameter", "give it a script file, or -c and a script"}
-		case arg.isOption() || namesOption:
-			inline = inline || scriptOption.MatchString(arg.text)
-		case arg.unknown && widest(args).hasValue(): // the word could be -c
-			return mayRun(shell.text, widest(args), "name its script file literally, not with a variable")
-		case arg.text != "/dev/stdin":
-			return checkNoVariables(args)
-		}
-	}
-	return &mistake{shell.text + " would run its standard input, which could contain a parameter", "give it a script file, or -c and a script"}
-}
-
-// checkRemoteShell accepts values without shell syntax as arguments in the remote command.
-func (c commandCheck) checkRemoteShell(ssh word, args []word) *mistake {
-	start, hasHost := 0, false
-	for ; start < len(args); start++ {
-		if args[start].isOption() || start > 0 && mayTakeArgument(args[start-1]) && !isFlag(ssh, args[start-1]) {
-			continue
-		}
-		if hasHost {
-			break
-		}
-		hasHost = true
-	}
-	if value := widest(args[:start]); !c.mayEvaluate(value.may) {
-		return mayRun(ssh.text, value, "use a parameter of the type choice, or "+useScriptFile)
-	}
-
-	script := widest(args[start:])
-	if script.may == paramclass.Text {
-		return mayRun(ssh.text, script, restrictIt+", or "+useScriptFile)
-	}
-	sources := make([]string, 0, len(args))
-	for _, arg := range args[start:] {
-		sources = append(sources, arg.source)
-	}
-	script.source = strings.Join(sources, " ")
-	script.text = script.source // for the size limit
-	if m := c.checkScript(script, nil); m != nil {
-		return m
-	}
-	return checkNoVariables(args)
+	isBatchFile := slices.Contains([]string{".bat", ".cmd"}, strings.ToLower(path.Ext(command[i])))
+	return isInterpreter(command[i]) && !isBatchFile && (i == 0 || i < last)
 }

@@ -92,7 +92,6 @@ require (
 	google.golang.org/grpc v1.86.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 	gopkg.in/ini.v1 v1.67.3 // indirect
-	mvdan.cc/sh/v3 v3.15.0 // indirect
 )
 
 replace github.com/belfry-io/belfry => ../..

@@ -35,8 +35,6 @@ type Checker struct {
 
 	downstream map[string]string // for each job that must exist, one job that links to it
 	needValues map[string]bool   // added jobs with a parameter for which needsValue is true
-
-	unrestricted []UnrestrictedParam // of the added jobs
 }
 
 // NewChecker returns a Checker that reads from store the jobs that it was not told about.
@@ -51,10 +49,9 @@ func NewChecker(store health.JobReader) *Checker {
 	}
 }
 
-// Add checks the parameters of job, and selects job for the check if it is a join or needs a parameter
-// value. It also selects the downstream jobs that job has lost since the definition old, which may be nil.
+// Add selects job for the check if it is a join or needs a parameter value. It also selects
+// the downstream jobs that job has lost since the definition old, which may be nil.
 func (c *Checker) Add(old, job *core.Job) {
-	c.unrestricted = append(c.unrestricted, CheckParams(job).UnrestrictedParams...)
 	if len(job.Requires) > 0 {
 		c.joins[job.ID] = true
 		c.jobs[job.ID] = linksOf(job, nil)
@@ -123,7 +120,7 @@ func (c *Checker) findings(ctx context.Context, downstream []string) Findings {
 	joins := slices.AppendSeq(slices.Clone(downstream), maps.Keys(c.joins))
 	slices.Sort(joins)
 
-	found := Findings{UnrestrictedParams: c.unrestricted}
+	var found Findings
 	for _, join := range slices.Compact(joins) {
 		if c.joins[join] {
 			found.BrokenLinks = append(found.BrokenLinks, c.brokenLinks(ctx, join)...)

@@ -8,8 +8,6 @@ type Findings struct {
 	WideWindows   []WideWindow   `json:"wide_windows,omitempty"`
 	DanglingLinks []Dangling     `json:"dangling_links,omitempty"`
 	MissingValues []MissingValue `json:"missing_values,omitempty"`
-
-	UnrestrictedParams []UnrestrictedParam `json:"unrestricted_params,omitempty"`
 }
 
 // Warnings returns one sentence for each finding.
@@ -27,9 +25,6 @@ func (f Findings) Warnings() []string {
 	for _, link := range f.MissingValues {
 		warnings = append(warnings, fmt.Sprintf("%s will fail whenever %s starts it, because its required parameter %q has no default; "+
 			"set a default, or remove the link", link.Downstream, link.Job, link.Param))
-	}
-	for _, p := range f.UnrestrictedParams {
-		warnings = append(warnings, fmt.Sprintf("the parameter %q of %s accepts white space or shell syntax, which a careless script could run; %s", p.Param, p.Job, p.Remedy))
 	}
 	return warnings
 }
@@ -53,13 +48,6 @@ type MissingValue struct {
 	Job        string `json:"job"`
 	Downstream string `json:"downstream"`
 	Param      string `json:"param"`
-}
-
-// An UnrestrictedParam is a text parameter of an exec job that accepts white space or shell syntax.
-type UnrestrictedParam struct {
-	Job    string `json:"job"`
-	Param  string `json:"param"`
-	Remedy string `json:"remedy"`
 }
 
 // A WideWindow is a time window that is missing or reaches the next round, so that one failure shifts

@@ -1,28 +1,10 @@
 package joblinks
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/paramclass"
 )
-
-// CheckParams returns the findings that depend only on the job's own parameters.
-func CheckParams(job *core.Job) Findings {
-	if cmp.Or(job.Handler, job.ID) != "exec" {
-		return Findings{}
-	}
-	var found Findings
-	for i := range job.Params {
-		if p := &job.Params[i]; p.Type != core.ParamChoice && !paramclass.Of(p).Restricted() { // the author has written each choice
-			found.UnrestrictedParams = append(found.UnrestrictedParams, UnrestrictedParam{
-				Job: job.ID, Param: p.Name, Remedy: `give it a pattern such as "` + paramclass.ExamplePattern + `", or another type`,
-			})
-		}
-	}
-	return found
-}
 
 // needsValue reports whether a parameter makes every downstream run fail, because such a run has
 // only the defaults.

@@ -137,7 +137,7 @@ func rules() []rule {
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
-		{dir: "cli/handlers", own: []string{"core", jsontag, "evidence", "internal/paramclass", termtext, textfile}, external: []string{otel, "mvdan.cc/sh/v3"}, tests: []string{"belfrytest"}},
+		{dir: "cli/handlers", own: []string{"core", jsontag, "evidence", jobsyntax, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
 		{
 			dir: "cli/internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},
@@ -146,8 +146,7 @@ func rules() []rule {
 			dir: "internal/daysoff", own: []string{"core", textfile, timetext},
 			external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"},
 		},
-		{dir: "internal/joblinks", own: []string{"core", health, "internal/paramclass", timetext}},
-		{dir: "internal/paramclass", own: []string{"core"}},
+		{dir: "internal/joblinks", own: []string{"core", health, timetext}},
 		{dir: why, own: []string{"archive", "core", explain, health, termtext, timetext}},
 		{dir: health, own: []string{"core", cliptext, expiry, explain, timetext, jobsyntax}},
 		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},

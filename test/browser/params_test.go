@@ -83,7 +83,7 @@ func TestFormDeclaresAndUsesAParameter(t *testing.T) {
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "send", Handler: "exec", Schedule: core.Manual(), Params: []core.Param{{Name: "old"}}, Payload: core.RawJSON([]byte(`{"argv":["true"]}`))})
 	v.do("edit", desktop(), navigate(v.base+"#/edit/send"), typeIn("#f-params", `[{"name": "who"}]`),
-		typeIn("#f-command", `echo ${params.who} "${params.who}"`), click("form.edit .main"), see("Saved send"), see(`the parameter "who" of send accepts white space or shell syntax`))
+		typeIn("#f-command", `echo ${params.who} "${params.who}"`), click("form.edit .main"), see("Saved send"))
 	got := v.definition("send")
 	if !strings.Contains(got, `{"argv":["echo","${params.who}","${params.who}"]}`) || !strings.Contains(got, `"params":[{"name":"who"}]`) {
 		t.Errorf("the job is %s", got)

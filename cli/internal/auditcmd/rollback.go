@@ -12,7 +12,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/joblinks"
 )
 
 // NewRollback returns the "job rollback" command.
@@ -41,7 +40,6 @@ definition again.
 					return cmdutil.WithFlagNames(c, err)
 				}
 				entry, warnings := explain.Rollback(ctx, s, job.ID)
-				warnings = append(warnings, joblinks.CheckParams(&job).Warnings()...)
 				result := struct {
 					Job        string    `json:"job"`
 					Change     string    `json:"change"`

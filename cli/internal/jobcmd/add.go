@@ -95,7 +95,6 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		if len(job.DaysOff) > 0 {
 			return cmdutil.Usagef("--days-off reads calendars from the backend, but no backend is set; add --%s", cmdutil.FlagBackend)
 		}
-		a.Findings = joblinks.CheckParams(job)
 		return nil // no backend is set
 	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) (err error) {

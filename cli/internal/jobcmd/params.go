@@ -1,6 +1,7 @@
 package jobcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -51,6 +53,9 @@ func usageRows(w io.Writer, job *core.Job) {
 	}
 	for _, p := range job.Params {
 		text := p.Name + ": " + p.Allowed()
+		if jobsyntax.RestrictsParam(cmp.Or(job.Handler, job.ID), p.Type, p.Pattern) {
+			text = p.Name + ": " + jobsyntax.RestrictedText
+		}
 		switch {
 		case p.Default != "":
 			text += fmt.Sprintf(" (default %q)", p.Default)

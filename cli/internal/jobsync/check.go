@@ -168,6 +168,6 @@ func (c *offlineCheck) checkJoins(ctx context.Context, links *joblinks.Checker) 
 	}
 	broken := joblinks.Findings{BrokenLinks: slices.DeleteFunc(found.BrokenLinks, alreadyReported), MissingValues: found.MissingValues}
 	c.report.Errors.add(broken.Warnings()...)
-	c.report.Warnings.add(joblinks.Findings{WideWindows: found.WideWindows, UnrestrictedParams: found.UnrestrictedParams}.Warnings()...)
+	c.report.Warnings.add(joblinks.Findings{WideWindows: found.WideWindows}.Warnings()...)
 	return ctx.Err()
 }

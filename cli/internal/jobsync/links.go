@@ -63,8 +63,7 @@ func (f *Stream) assumeStored(ctx context.Context, involved map[string]bool) err
 	})
 }
 
-// LogWarnings warns about each join in the file that cannot complete or can pair the wrong runs, and
-// about unrestricted parameters.
+// LogWarnings warns about each join in the file that cannot complete or can pair the wrong runs.
 func (f *File) LogWarnings(ctx context.Context, s client.JobReader, log *slog.Logger) {
 	links := joblinks.NewChecker(s)
 	for i := range f.Jobs {
@@ -83,8 +82,5 @@ func (f *File) LogWarnings(ctx context.Context, s client.JobReader, log *slog.Lo
 	for _, window := range found.WideWindows {
 		log.Warn("a job in the jobs file can pair the wrong runs",
 			slog.String("job", window.Job), slog.String("reason", window.Problem), slog.String("remedy", window.Remedy))
-	}
-	for _, p := range found.UnrestrictedParams {
-		log.Warn("a parameter in the jobs file accepts white space or shell syntax", slog.String("job", p.Job), slog.String("param", p.Param), slog.String("remedy", p.Remedy))
 	}
 }

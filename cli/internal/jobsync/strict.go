@@ -12,8 +12,7 @@ import (
 	"github.com/belfry-io/belfry/jobfile"
 )
 
-// payloadErrors returns, by job ID, why a built-in handler would refuse a payload. The check can
-// involve parsing a script, so callers keep the result.
+// payloadErrors returns, by job ID, why a built-in handler would refuse a payload.
 func payloadErrors(jobs []core.Job) map[string]error {
 	invalid := map[string]error{}
 	for i := range jobs {

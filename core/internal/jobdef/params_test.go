@@ -150,3 +150,30 @@ func TestRepeatedValueIsRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestTextOfAnExecJobIsRestricted(t *testing.T) {
+	for _, c := range []struct {
+		handler  string
+		param    Param
+		value    string
+		accepted bool
+	}{
+		{"exec", Param{}, "Zoë_1.a,b:c/d@e+f-g", true},
+		{"exec", Param{}, "", true},
+		{"exec", Param{}, "a b", false},
+		{"exec", Param{Type: ParamText}, "a;b", false},
+		{"exec", Param{Default: "a b"}, "$(id)", false},
+		{"exec", Param{Default: "a b"}, "a b", true},
+		{"exec", Param{Pattern: ".+"}, "a; b", true},
+		{"exec", Param{Type: ParamChoice, Choices: []string{"a b"}}, "a b", true},
+		{"http", Param{}, "a; b", true},
+	} {
+		c.param.Name = "v"
+		for _, job := range []Job{{ID: "job", Handler: c.handler}, {ID: c.handler}} {
+			job.Params = []Param{c.param}
+			if _, err := job.Bind(ValuesOf(map[string]string{"v": c.value})); (err == nil) != c.accepted {
+				t.Errorf("%+v: got %v", c, err)
+			}
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 )
 
 // Values holds the parameter values of one run as a JSON object with sorted names, or "" if there
@@ -126,13 +127,30 @@ func (j *Job) Bind(given Values) (Values, error) {
 	var c validate.Errors
 	for i := range j.Params {
 		p := &j.Params[i]
-		c.Add(p.check("params."+p.Name, values[p.Name]))
+		c.Add(j.checkValue(p, values[p.Name]))
 	}
 	if len(c) > 0 {
 		return "", errors.Join(c...)
 	}
 	bound := ValuesOf(values)
 	return bound, bound.checkSize()
+}
+
+// checkValue returns an error unless the job accepts value for its parameter p. The default is never
+// restricted, because the job's author has written it.
+func (j *Job) checkValue(p *Param, value string) error {
+	field := "params." + p.Name
+	if err := p.check(field, value); err != nil {
+		return err
+	}
+	if jobsyntax.RestrictsParam(j.HandlerName(), p.Type, p.Pattern) && value != p.Default && !jobsyntax.IsRestricted(value) {
+		return &storetype.FieldError{
+			Field:   field,
+			Problem: fmt.Sprintf("%q has white space or a character that a shell could interpret", value),
+			Remedy:  "use " + jobsyntax.RestrictedText + ", or give the parameter a pattern that allows more",
+		}
+	}
+	return nil
 }
 
 func (j *Job) unknownParam(name string) error {

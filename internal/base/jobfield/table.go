@@ -51,7 +51,7 @@ var table = []Section{
 		},
 		{
 			Name: "params", Of: Jobs, Label: "Parameters", Example: `[{"name":"n"}]`, Needs: "params", RunWith: Copied,
-			Help:    "A {list} of up to 16 [parameters](#parameters) that a manual run can set, such as `[{\"name\": \"customer\", \"default\": \"all\"}]`. A command refers to the value as `${params.customer}`. A parameter's other keys are help, required, pattern, choices and type (text, integer, boolean, date or choice).",
+			Help:    "A {list} of up to 16 [parameters](#parameters) that a manual run can set, such as `[{\"name\": \"customer\", \"default\": \"all\"}]`. A command refers to the value as `${params.customer}`. A parameter's other keys are help, required, pattern, choices and type (text, integer, boolean, date or choice). For a program, text without a pattern can have only letters, digits and `_-.,:/@+`.",
 			Default: none,
 		},
 	}},
