@@ -48,6 +48,9 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 			return Job{}, wrap(err)
 		}
 		job.Revision = 0 // a lower revision would be ignored
+		if earlier := job.internal(); earlier.UpgradePayload() {
+			job.Payload = Payload{earlier.Payload}
+		}
 		if err := job.internal().ValidateStored(); err != nil {
 			return Job{}, wrap(err)
 		}

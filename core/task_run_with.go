@@ -42,6 +42,9 @@ func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Tr
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
 	once := oneOffWithPayload(&original.Job, payload, s.clock.StoreTime())
+	if err := once.CheckSecrets(); err != nil {
+		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
+	}
 	req := newRequest("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: true})
 	if err := s.request(ctx, req); err != nil {
 		return Trigger{}, err

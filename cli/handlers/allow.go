@@ -29,7 +29,8 @@ func (e *Exec) checkAllowed(p *ExecPayload) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Env)) {
 		secret := strings.Trim(p.Env[name], "${}")
-		if p.Secrets[secret] == "" || p.Env[name] != "${"+secret+"}" {
+		isLiteral := p.SecretsIn != nil && !slices.Contains(p.SecretsIn, "env."+name)
+		if isLiteral || p.Secrets[secret] == "" || p.Env[name] != "${"+secret+"}" {
 			return payloadError("env", name+" is not allowed on this pod", "set it to exactly one secret, such as ${pw}, or set it in a script on the pod")
 		}
 		if loadsCode(name) {

@@ -29,6 +29,9 @@ func Check(job *core.Job) error {
 }
 
 func checkExec(run core.Run) error {
+	if err := checkSecretFields(NameExec, &run); err != nil {
+		return err
+	}
 	var p ExecPayload
 	if err := decode(run, &p); err != nil {
 		return err
@@ -46,6 +49,9 @@ func checkExec(run core.Run) error {
 }
 
 func checkHTTP(run core.Run) error {
+	if err := checkSecretFields(NameHTTP, &run); err != nil {
+		return err
+	}
 	var p HTTPPayload
 	if err := decode(run, &p); err != nil {
 		return err

@@ -32,12 +32,13 @@ type ExecPayload struct {
 
 	// Secrets maps the name of each secret to its source on the pod, such as {"pw":
 	// "env:PGPASSWORD"} or {"pw": "file:/run/secrets/pg"}. To use the secret named "pw", write
-	// ${pw} in the Env or Stdin field.
+	// "${pw}" as the whole value of one variable in Env.
 	Secrets map[string]string `json:"secrets,omitempty"`
 
-	// LiteralStdin is like Stdin, but references to secrets are not replaced. Use it instead of Stdin
-	// for data from users, who could otherwise make the input reveal a secret.
-	LiteralStdin string `json:"literal_stdin,omitempty"`
+	// SecretsIn lists the fields in which references to secrets are replaced, such as "env.DB_URL" or
+	// "stdin". All other fields are literal. It is required if a reference appears more than once, or
+	// anywhere but as the whole value of a variable, so set it if the payload has text from users.
+	SecretsIn []string `json:"secrets_in,omitzero"`
 }
 
 // Exec is the handler that runs external programs.
@@ -102,6 +103,9 @@ const defaultGrace = 3 * time.Second
 //   - The pod dies. On Linux, the program's process group is killed if the job uses
 //     [core.DisconnectStop].
 func (e *Exec) Run(ctx context.Context, run core.Run) error {
+	if err := checkSecretFields(NameExec, &run); err != nil {
+		return err
+	}
 	var p ExecPayload
 	if err := decode(run, &p); err != nil {
 		return err
@@ -127,17 +131,12 @@ func (e *Exec) Run(ctx context.Context, run core.Run) error {
 }
 
 // fill substitutes secrets into Env and Stdin. It does not substitute them into Argv, because every
-// user on the machine can see a program's arguments. Afterwards, Stdin holds the input, even if that
-// is literal.
+// user on the machine can see a program's arguments.
 func (p *ExecPayload) fill(secrets *runSecrets) error {
-	p.Env, p.Stdin = secrets.fillAll(p.Env), secrets.fill(p.Stdin)
-	if p.LiteralStdin != "" {
-		if p.Stdin != "" {
-			return payloadError("literal_stdin", "the payload also has stdin", "remove one of the two fields")
-		}
-		p.Stdin = p.LiteralStdin
-	}
-	if err := secrets.unused("env or stdin"); err != nil {
+	secrets.fields = p.SecretsIn
+	p.Env = secrets.fillAll("env", p.Env)
+	p.Stdin = secrets.fill("stdin", p.Stdin)
+	if err := secrets.unused("as a value in env", "env.NAME or stdin"); err != nil {
 		return err
 	}
 	return p.checkNUL()

@@ -90,7 +90,7 @@ func TestInvalidPayloads(t *testing.T) {
 	}{
 		"exec without payload":       {exec, ``, "payload.argv: the list is empty"},
 		"exec with empty argv":       {exec, `{"argv":[""]}`, "payload.argv: the list is empty"},
-		"exec with a misspelt field": {exec, `{"args":["ls"]}`, "payload.args: the name is not a field of this handler; use argv, dir, env, literal_stdin, secrets, shell, stdin"},
+		"exec with a misspelt field": {exec, `{"args":["ls"]}`, "payload.args: the name is not a field of this handler; use argv, dir, env, secrets, secrets_in, shell, stdin"},
 		"exec with a string":         {exec, `{"argv":"ls -l"}`, "payload.argv: the value is a JSON string"},
 		"exec with a command line":   {exec, `{"argv":["echo a | cat"]}`, `payload.argv: "echo a | cat" looks like a command line`},
 		"exec with a NUL":            {exec, `{"argv":["echo","a\u0000b"]}`, "payload.argv.1: the argument has a NUL byte"},

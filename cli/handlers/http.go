@@ -30,7 +30,7 @@ type HTTPPayload struct {
 	Headers map[string]string `json:"headers,omitempty"`
 
 	// Body is the request body. A string is sent as text. Any other value is sent as JSON with the
-	// content type application/json. References to secrets are replaced in both.
+	// content type application/json.
 	Body json.RawMessage `json:"body,omitempty"`
 
 	// Timeout is the time limit for sending the request and reading the response. The value is a
@@ -40,7 +40,7 @@ type HTTPPayload struct {
 
 	// Secrets maps each secret's name to the environment variable or file from which the pod reads
 	// the secret. Examples are {"token": "env:API_TOKEN"} and {"token": "file:/run/secrets/api"}.
-	// To use the secret named "token", write "${token}" in the URL, Headers or Body field.
+	// To use the secret named "token", write "${token}" in the URL or in a header.
 	// A secret in the URL is not escaped, and the run fails if it would change the URL's structure.
 	Secrets map[string]string `json:"secrets,omitempty"`
 
@@ -53,9 +53,10 @@ type HTTPPayload struct {
 	// does not follow the redirect.
 	ExpectStatus []int `json:"expect_status,omitempty"`
 
-	// LiteralBody is like Body, but references to secrets are not replaced. Use it instead of Body
-	// for data from users, who could otherwise make the request reveal a secret.
-	LiteralBody json.RawMessage `json:"literal_body,omitempty"`
+	// SecretsIn lists the fields in which references to secrets are replaced, such as "url",
+	// "headers.Authorization", "body" or "body.auth.key". All other fields are literal. It is required
+	// if a reference appears more than once or in the body, so set it if the payload has text from users.
+	SecretsIn []string `json:"secrets_in,omitzero"`
 }
 
 // HTTP is the handler that sends HTTP requests.
@@ -101,6 +102,9 @@ const (
 //   - Nominal-Time is the time for which the run was scheduled.
 //   - Last-Success-Time is the fire time of the last successful run. It is omitted if there is none.
 func (h *HTTP) Run(ctx context.Context, run core.Run) error {
+	if err := checkSecretFields(NameHTTP, &run); err != nil {
+		return err
+	}
 	var p HTTPPayload
 	if err := decode(run, &p); err != nil {
 		return err
@@ -122,24 +126,17 @@ func (h *HTTP) Run(ctx context.Context, run core.Run) error {
 	return nil
 }
 
-// fill substitutes secrets into the URL, the headers and the body. Afterwards, Body holds the body
-// to send, even if that is literal.
+// fill substitutes secrets into the URL, the headers and the body.
 func (p *HTTPPayload) fill(secrets *runSecrets) error {
+	secrets.fields = p.SecretsIn
 	address, err := secrets.fillURL(p.URL)
 	if err != nil {
 		return err
 	}
 	p.URL = address
-	p.Headers = secrets.fillAll(p.Headers)
-	p.Body = secrets.fillJSON(p.Body)
-
-	if isGiven(p.LiteralBody) {
-		if isGiven(p.Body) {
-			return payloadError("literal_body", "the payload also has a body", "remove one of the two fields")
-		}
-		p.Body = p.LiteralBody
-	}
-	return secrets.unused("url, headers or body")
+	p.Headers = secrets.fillAll("headers", p.Headers)
+	p.Body = secrets.fillBody(p.Body)
+	return secrets.unused("in the url or a header", "url, headers.NAME, body or body.KEY")
 }
 
 // send sends the request and writes the response body to out, which masks secrets.
@@ -260,10 +257,8 @@ func (h *HTTP) request(ctx context.Context, run core.Run, p *HTTPPayload) (*http
 	return req, checkHeader(req.Header)
 }
 
-func isGiven(value json.RawMessage) bool { return len(value) > 0 && string(value) != "null" }
-
 func (p *HTTPPayload) body() (body []byte, contentType string, err error) {
-	if !isGiven(p.Body) {
+	if len(p.Body) == 0 || string(p.Body) == "null" {
 		return nil, "", nil
 	}
 	if p.Body[0] != '"' {

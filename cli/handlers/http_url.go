@@ -28,7 +28,7 @@ type urlSecret struct {
 // or be percent-encoded already. Instead it rejects a secret that would change the URL's structure.
 func (k *runSecrets) fillURL(template string) (string, error) {
 	var address string
-	pieces := k.split(template)
+	pieces := k.split("url", template)
 	for i, p := range pieces {
 		if p.secret != "" {
 			s := urlSecret{value: p.text, before: address, after: literalText(pieces[i+1:])}

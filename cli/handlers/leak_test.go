@@ -42,7 +42,7 @@ func TestHTTPReadsWholeResponse(t *testing.T) {
 		_, err := io.WriteString(w, strings.Repeat(".", maxBody-6)+"dummy-token"+strings.Repeat(".", 16<<20))
 		written <- err
 	})
-	o := requestWith(t, "dummy-token", `{"url":"`+url+`","body":"${s}",`+namesDummy+`}`)
+	o := requestWith(t, "dummy-token", `{"url":"`+url+`","body":"${s}","secrets_in":["body"],`+namesDummy+`}`)
 	if err := <-written; err != nil || o.Error != "" || strings.Contains(o.Output, "dummy") {
 		t.Errorf("server: %v; run: %q, %q", err, o.Error, strings.Trim(o.Output, "."))
 	}
@@ -62,15 +62,16 @@ func TestHTTPRedirects(t *testing.T) {
 		}
 		echo(w, r)
 	})
+	const secretBody = `"body":"${s}","secrets_in":["headers.x-key","body"]`
 	for _, c := range []struct{ path, fields, received, failure string }{
 		{"/same?301", `"body":"b"`, "", "GET without a body"},
 		{"/same?301", `"method":"DELETE"`, "", "GET without a body"},
 		{"/same?301", `"method":"GET"`, "GET [] [***]", ""},
 		{"/same?302", `"body":"b"`, "GET [] [***]", ""},
-		{"/other?303", `"body":"${s}"`, "GET [] []", ""},
+		{"/other?303", secretBody, "GET [] []", ""},
 		{"/other?307", `"body":"b"`, "POST [b] []", ""},
-		{"/other?308", `"body":"${s}"`, "", "another origin"},
-		{"/same?308", `"body":"${s}"`, "POST [***] [***]", ""},
+		{"/other?308", secretBody, "", "another origin"},
+		{"/same?308", secretBody, "POST [***] [***]", ""},
 		{"/same?302", `"follow_redirects":false`, "", "responded with 302"},
 		{"/same?302", `"expect_status":[302]`, "", ""},
 		{"/same?302", `"expect_status":[204]`, "GET [] [***]", "expected [204]"},
@@ -94,7 +95,7 @@ func TestSecretURLIsMasked(t *testing.T) {
 	}
 }
 
-func TestInheritedSecretsAreMasked(t *testing.T) {
+func TestAllowedVariablesAreMasked(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ secret, printed, want string }{
 		{"{\r\n  dummy-one\r\n  dummy-two\r\n}", "{dummy-two}", "{***}"},

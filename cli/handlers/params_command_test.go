@@ -37,7 +37,7 @@ func TestCommandsThatCouldRunAValue(t *testing.T) {
 			`C:\Windows\CMD.EXE /c TEXT`, `shell:send "$1"|TEXT`, `shell:eval "$TEXT"`, "timeout|5|bash|-c|send $TEXT",
 		},
 		"would choose the program": {
-			"NAME a", "INT", "shell:NAME", "sh -c NAME", "sh NAME", "sudo /bin/bash -e -c TEXT", "python3 -m NAME", "ssh NAME uptime",
+			"NAME a", "INT a", "shell:NAME", "sh -c NAME", "sh NAME", "sudo /bin/bash -e -c TEXT", "python3 -m NAME", "ssh NAME uptime",
 		},
 		"is not expanded here":          {"echo $NAME", "su app -c $TEXT"},
 		"no parameter has the variable": {"shell:rm /data/$BELFRY_PARAM_name"},

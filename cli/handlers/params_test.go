@@ -97,7 +97,7 @@ func TestValuesReachAServerUnchanged(t *testing.T) {
 		run.Payload = core.JSON(HTTPPayload{
 			URL:     server.URL + "/send?v=${params.v}&key=${pw}",
 			Body:    json.RawMessage(`{"v": "${params.v}", "rest": ["${params.n}", "${params.b}", "${params.none}", "\"${pw}"]}`),
-			Secrets: map[string]string{"pw": "env:JOB_PW"},
+			Secrets: map[string]string{"pw": "env:JOB_PW"}, SecretsIn: []string{"url", "body"},
 		})
 		if err := (&HTTP{Client: server.Client(), Secrets: secrets}).Run(t.Context(), run); err != nil {
 			t.Fatalf("%q: %v", value, err)
@@ -120,14 +120,13 @@ func TestMisplacedReferences(t *testing.T) {
 	for handler, payloads := range map[string][]string{
 		NameExec: {
 			`{"argv":["a","--v=VALUE"]}`, `{"argv":["a","${params.other}"]}`, `{"argv":["a","${param.v}"]}`, `{"argv":["a"],"dir":"VALUE"}`,
-			`{"argv":["a"],"env":{"PATH":"VALUE"}}`, `{"argv":["a"],"stdin":"VALUE"}`, `{"argv":["a"],"stdin":"${s}","secrets":{"s":"env:VALUE"}}`,
+			`{"argv":["a"],"env":{"PATH":"VALUE"}}`, `{"argv":["a"],"stdin":"VALUE"}`, `{"argv":["a"],"env":{"A":"${s}"},"secrets":{"s":"env:VALUE"}}`,
 			`{"argv":["a"],"env":{"A":"$VAR"}}`, `{"argv":["a","${ params.v }"]}`,
 		},
 		NameHTTP: {
 			`{"url":"VALUE"}`, `{"url":"http://VALUE/?a=1"}`, `{"url":"http://a/VALUE"}`, `{"url":"http://a/?VALUE=1"}`, `{"url":"http://a/?q=x:VALUE"}`,
 			`{"url":"http://a/#?q=VALUE"}`, `{"url":"http://a","method":"VALUE"}`, `{"url":"http://a","headers":{"Host":"VALUE"}}`,
 			`{"url":"http://a","body":"VALUE"}`, `{"url":"http://a","body":{"VALUE" : 1}}`, `{"url":"http://a","body":["x VALUE"]}`,
-			`{"url":"http://a","literal_body":["VALUE"]}`,
 		},
 		NameLog: {`{"message":"VALUE"}`},
 	} {

@@ -1,8 +1,6 @@
 package handlers
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -75,7 +73,7 @@ func (m secretMap) check() error {
 // placeholders returns a dummy value for every secret, so that a payload can be validated without
 // reading secrets.
 func (m secretMap) placeholders() *runSecrets {
-	k := &runSecrets{values: map[string]string{}, used: map[string]bool{}}
+	k := &runSecrets{values: map[string]string{}, used: map[string]bool{}, filled: map[string]bool{}}
 	for name := range m {
 		k.values[name] = "secret"
 	}
@@ -131,97 +129,12 @@ func (s *Secrets) readSource(field, source string) (string, error) {
 
 // runSecrets holds the secret values of one run.
 type runSecrets struct {
+	fields []string        // the payload's "secrets_in"
+	filled map[string]bool // the fields that have received a secret
 	values map[string]string
 	used   map[string]bool
 	ofPod  []string    // forms of the pod's secret variables; masked even if the payload does not use them
 	inURL  []urlSecret // set by fillURL
-}
-
-// fill replaces each ${name} in text with the value of that secret. It leaves other ${...}
-// references unchanged, because they may be shell variables.
-func (k *runSecrets) fill(text string) string {
-	return k.replace(text, func(value string) string { return value })
-}
-
-func (k *runSecrets) fillAll(texts map[string]string) map[string]string {
-	if len(k.values) == 0 {
-		return texts
-	}
-	filled := make(map[string]string, len(texts))
-	for name, text := range texts {
-		filled[name] = k.fill(text)
-	}
-	return filled
-}
-
-// fillJSON is like fill for the strings in a JSON value. It escapes the inserted secrets.
-func (k *runSecrets) fillJSON(value json.RawMessage) json.RawMessage {
-	if len(k.values) == 0 {
-		return value
-	}
-	return json.RawMessage(k.replace(string(value), escapeJSON))
-}
-
-// escapeJSON returns text as a JSON string without the surrounding quotes.
-func escapeJSON(text string) string {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(text); err != nil { // encoding a string never fails
-		return ""
-	}
-	return strings.TrimSuffix(b.String(), "\n")[1 : b.Len()-2]
-}
-
-func (k *runSecrets) replace(text string, form func(string) string) string {
-	var b strings.Builder
-	for _, p := range k.split(text) {
-		if p.secret == "" {
-			b.WriteString(p.text)
-		} else {
-			b.WriteString(form(p.text))
-		}
-	}
-	return b.String()
-}
-
-// A piece is either literal text of a field or the value of a secret that the field refers to.
-type piece struct {
-	text   string
-	secret string // the secret's name; empty for literal text
-}
-
-// split divides text at its references to secrets, and marks those secrets as used.
-func (k *runSecrets) split(text string) []piece {
-	var pieces []piece
-	for {
-		before, after, found := strings.Cut(text, "${")
-		pieces = append(pieces, piece{text: before})
-		if !found {
-			return pieces
-		}
-		name, rest, closed := strings.Cut(after, "}")
-		value, ok := k.values[name]
-		if !closed || !ok {
-			pieces = append(pieces, piece{text: "${"})
-			text = after
-			continue
-		}
-		k.used[name] = true
-		pieces = append(pieces, piece{text: value, secret: name})
-		text = rest
-	}
-}
-
-// unused returns an error if the payload declares a secret that no field refers to. The usual cause
-// is a misspelled name.
-func (k *runSecrets) unused(places string) error {
-	for _, name := range slices.Sorted(maps.Keys(k.values)) {
-		if !k.used[name] {
-			return payloadError("secrets."+name, "the secret is never used", fmt.Sprintf("write ${%s} in %s, or remove the secret", name, places))
-		}
-	}
-	return nil
 }
 
 // forms returns the strings to mask in the run's output and error.

@@ -68,6 +68,7 @@ func TestExecSecrets(t *testing.T) {
 	secrets, file := allowed(t)
 	e := &Exec{Environ: []string{"PATH=" + os.Getenv("PATH")}, Secrets: secrets}
 	o := outcomeOf(t, e.Run, `{"argv": ["printf '%s %s '  \"$PW\" ${pw}; cat; echo hunt; exit 3"], "shell": true, "env": {"PW": "<${pw}>"}, "stdin": "${token}",
+		"secrets_in": ["env.PW", "stdin"],
 		"secrets": {"pw": "env:JOB_PW", "token": "file:`+file+`"}}`)
 	if o.Kind != core.Failed || o.Output != "<***>  ***hunt\n" {
 		t.Errorf("%s: %s, printed %q", o.Kind, o.Error, o.Output)
@@ -87,6 +88,7 @@ func TestHTTPSecrets(t *testing.T) {
 	defer server.Close()
 	h := &HTTP{Client: server.Client(), Secrets: secrets}
 	o := outcomeOf(t, h.Run, `{"url": "`+server.URL+`/hook/${pw}", "headers": {"Authorization": "Bearer ${pw}"}, "body": {"a": "${token} ${other}"},
+		"secrets_in": ["url", "headers.Authorization", "body"],
 		"secrets": {"pw": "env:JOB_PW", "token": "file:`+file+`"}}`)
 	if want := `/hook/hunter2 Bearer hunter2 {"a": "to\"ken/1 ${other}"}`; got != want {
 		t.Errorf("server received %s, want %s", got, want)
@@ -115,15 +117,15 @@ func TestSecretsRefused(t *testing.T) {
 		"JOB_PW":             `payload.secrets.x: "JOB_PW" is not a valid secret source; write env:NAME`,
 		"env:JOB_*":          "is not a valid secret source",
 	} {
-		err := e.Run(t.Context(), core.Run{Payload: core.JSON(ExecPayload{Argv: []string{"true"}, Stdin: "${x}", Secrets: map[string]string{"x": source}})})
+		err := e.Run(t.Context(), core.Run{Payload: core.JSON(ExecPayload{Argv: []string{"true"}, Env: map[string]string{"X": "${x}"}, Secrets: map[string]string{"x": source}})})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", source, err, want)
 		}
 	}
 	for payload, want := range map[string]string{
-		`{"argv": ["true"], "secrets": {"pw": "env:JOB_PW"}}`:                          "payload.secrets.pw: the secret is never used; write ${pw} in env or stdin",
-		`{"argv": ["true"], "stdin": "${a b}", "secrets": {"a b": "env:JOB_PW"}}`:      `"a b" is not a valid secret name`,
-		`{"argv": ["true"], "stdin": "${pw}", "secrets": {"pw": "env:JOB_PW"}}`:        "",
+		`{"argv": ["true"], "secrets": {"pw": "env:JOB_PW"}}`:                          "payload.secrets.pw: the secret is never used; write ${pw} as a value in env",
+		`{"argv": ["true"], "env": {"A": "${a b}"}, "secrets": {"a b": "env:JOB_PW"}}`: `"a b" is not a valid secret name`,
+		`{"argv": ["true"], "env": {"A": "${pw}"}, "secrets": {"pw": "env:JOB_PW"}}`:   "",
 		`{"argv": ["true"], "stdin": "${pw}", "env": {"A": "${HOME}"}, "secrets": {}}`: "",
 	} {
 		err := Check(&core.Job{ID: "exec", Payload: core.Bytes([]byte(payload))})

@@ -40,6 +40,7 @@ type specJSON struct {
 // EncodeSpec returns the JSON form of spec. It fails only for a payload or schedule that Validate
 // rejects.
 func EncodeSpec(spec *Spec) ([]byte, error) {
+	spec = spec.AsStored()
 	v := specJSON{
 		Rev:            spec.Rev,
 		Source:         spec.Source,
@@ -124,6 +125,7 @@ func (v *specJSON) spec(size int) (*Spec, error) {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", job.ID, err)
 	}
 	s.size = size
+	s.upgrade()
 	return s, nil
 }
 

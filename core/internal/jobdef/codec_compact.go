@@ -85,7 +85,7 @@ func EncodeCompact(spec *Spec) ([]byte, bool) {
 	if !spec.Enqueued() || spec.Handler != handler && spec.Handler != "" {
 		return nil, false
 	}
-	rest := *spec
+	rest := *spec.AsStored()
 	payload := rest.Payload.data
 	if string(payload) == jsonNull && rest.Payload.rewritable { // the JSON value null means no payload
 		payload = nil
@@ -146,5 +146,6 @@ func decodeCompact(id string, b []byte) (*Spec, error) {
 	s.ID = strings.Clone(id) // the key can be part of a large reply
 	handler, _, _ := strings.Cut(id, keyspace.TaskMark)
 	s.Handler = unique.Make(handler).Value()
+	s.upgrade()
 	return s, nil
 }

@@ -35,6 +35,7 @@ func (d *Decoder) Decode(rec *storetype.Record) (*Spec, error) {
 		spec.Schedule = own.schedule
 		spec.Resolved = own.schedule
 		spec.size = len(b)
+		spec.upgrade()
 		return &spec, nil
 	}
 

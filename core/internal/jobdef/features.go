@@ -35,8 +35,13 @@ type feature struct {
 //
 //nolint:gochecknoglobals // constant table
 var features = withFieldFeatures([]feature{
+	{name: "http-secrets-in", since: listing, handler: httpHandler, used: payloadHas("secrets_in")},
+	{name: "exec-secrets-in", since: listing, handler: execHandler, used: payloadHas("secrets_in")},
+
+	// Only stored definitions use these two; see secrets.go.
 	{name: "literal-body", since: listing, handler: httpHandler, used: payloadHas("literal_body")},
 	{name: "literal-stdin", since: listing, handler: execHandler, used: payloadHas("literal_stdin")},
+
 	{name: "no-retry-jitter", since: listing, used: func(j *Job) bool { return j.Retry.Jitter == noRetryJitter }},
 
 	{name: "union", since: version4, timing: true, used: func(j *Job) bool { return j.Schedule.IsUnion() }},

@@ -58,16 +58,16 @@ func TestListedFeatures(t *testing.T) {
 		{ID: "http~plain", Handler: "http", Schedule: once},
 		{ID: "http~ordered", Handler: "http", Schedule: once, Group: "g", Ordered: true},
 	} {
-		job.Payload = RawJSON([]byte(`{"literal_body":"x"}`))
+		job.Payload = RawJSON([]byte(`{"secrets_in":[]}`))
 		stored, err := EncodeSpec(NewSpec(job, 1))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := DecodeSpec(stored); err != nil || !got.Defines(&job) || got.QualifiedHandler() != "http [needs literal-body]" {
+		if got, err := DecodeSpec(stored); err != nil || !got.Defines(&job) || got.QualifiedHandler() != "http [needs http-secrets-in]" {
 			t.Errorf("%s: decoded %+v, %v", stored, got, err)
 		}
 
-		future := bytes.ReplaceAll(stored, []byte("literal-body"), []byte("moon-phase"))
+		future := bytes.ReplaceAll(stored, []byte("http-secrets-in"), []byte("moon-phase"))
 		extended := bytes.Replace(future, []byte(`{"rev"`), []byte(`{"moon":1,"rev"`), 1)
 		retyped := bytes.Replace(future, []byte(`{"rev"`), []byte(`{"overlap":"lunar","rev"`), 1)
 		for _, b := range [][]byte{future, extended, retyped} {

@@ -77,7 +77,7 @@ func (p Payload) Decode(v any) error {
 // hasField reports whether the payload is a JSON object with the given lowercase field. Like
 // package json, it ignores case.
 func (p Payload) hasField(name string) bool {
-	if !bytes.Contains(bytes.ToLower(p.data), []byte(name)) && spellingOf(p.data) == canonical {
+	if !p.mayHaveField(name) {
 		return false // avoids parsing most payloads
 	}
 	var fields map[string]json.RawMessage
@@ -88,6 +88,14 @@ func (p Payload) hasField(name string) bool {
 		}
 	}
 	return false
+}
+
+// mayHaveField reports, without parsing the payload, whether a field's name could contain one of the
+// given lowercase texts.
+func (p Payload) mayHaveField(texts ...string) bool {
+	lower := bytes.ToLower(p.data)
+	found := slices.ContainsFunc(texts, func(text string) bool { return bytes.Contains(lower, []byte(text)) })
+	return found || spellingOf(p.data) != canonical
 }
 
 // LogValue implements [slog.LogValuer]. It logs only the payload's size.

@@ -28,6 +28,8 @@ type Spec struct {
 	RemovedAt clock.Micros // when the job was removed from that file; 0 if it was not
 	size      int          // size of the stored form in bytes
 
+	oldPayload *Payload // the stored payload, if the decoder has upgraded it
+
 	Expires bool // remove a finished one-off job after OneOffRetention; false if version 0.1.0 stored the job
 
 	DebouncedSince clock.Micros // time of the earliest request that a debounced task stands for; otherwise 0

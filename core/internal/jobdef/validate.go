@@ -36,6 +36,7 @@ func (j Job) Validate() error {
 	}
 
 	c.Add(j.Payload.Check())
+	c.Add(j.CheckSecrets())
 	c.schedule(j)
 	c.bounds(&j)
 	c.policies(j)
