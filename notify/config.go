@@ -82,6 +82,8 @@ type Receiver struct {
 //   - ${env:NAME} becomes the value of the environment variable NAME.
 //   - ${file:PATH} becomes the contents of the file at PATH.
 //
+// The body of a receiver with a handler cannot have placeholders, because viewers can read it.
+//
 // The env argument is the function that looks up environment variables, such as [os.LookupEnv].
 func Parse(text []byte, env func(string) (string, bool)) (*Config, error) {
 	if err := textfile.CheckYAML(text); err != nil {
@@ -111,10 +113,6 @@ func (c *Config) Warnings() (warnings []string) {
 		if r.unnamed && len(c.Receivers) > 1 {
 			warnings = append(warnings, fmt.Sprintf("%s: the receiver has no name, so a change of the order would give its open alerts to another; "+
 				"add name: %q, which keeps them", receiverPath(i), r.Name))
-		}
-		if r.Handler != "" && len(r.expanded) > 0 {
-			warnings = append(warnings, receiverPath(i)+".body: the values of ${env:...} and ${file:...} are stored in a job's payload, "+
-				`which viewers can read; pass a secret in the payload's "secrets" field instead`)
 		}
 	}
 	return warnings
@@ -230,6 +228,9 @@ func (r *Receiver) check(at string, invalid func(field, problem, remedy string))
 	}
 	if _, err := r.payload(sample(time.Time{})); err != nil {
 		invalid(at+".body", r.redact(err.Error()), `use a template such as {"text": {{json .Text}}}`)
+	}
+	if r.Handler != "" {
+		r.checkHandlerPayload(at+".body", invalid)
 	}
 	if r.Mail != nil {
 		r.Mail.check(at+".mail", invalid)

@@ -13,15 +13,15 @@ func TestNewLogsTheWarnings(t *testing.T) {
 	defer log.SetOutput(log.Writer())
 	log.SetOutput(&logged)
 
-	c, err := Parse([]byte(`receivers: [{handler: page, body: "${env:KEY}"}]`), func(string) (string, bool) { return "hunter2", true })
+	c, err := Parse([]byte(`receivers: [{handler: page}, {name: b, handler: page}]`), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := New(nil, nil, c); err != nil {
 		t.Fatal(err)
 	}
-	if got := logged.String(); strings.Count(got, "viewers can read") != 1 || strings.Contains(got, "hunter2") {
-		t.Errorf("got the log %q, want one warning without the secret", got)
+	if got := logged.String(); strings.Count(got, "has no name") != 1 {
+		t.Errorf("got the log %q, want one warning", got)
 	}
 
 	logged.Reset()
@@ -30,7 +30,7 @@ func TestNewLogsTheWarnings(t *testing.T) {
 	if _, err := New(nil, nil, c); err != nil {
 		t.Fatal(err)
 	}
-	if logged.Len() > 0 || strings.Count(own.String(), "viewers can read") != 1 {
+	if logged.Len() > 0 || strings.Count(own.String(), "has no name") != 1 {
 		t.Errorf("the default logger got %q and Config.Logger got %q, want one warning in the latter", logged.String(), own.String())
 	}
 }

@@ -59,6 +59,7 @@ func rules() []rule {
 		operation = "internal/operation"
 		causal    = "internal/base/causalread"
 		readonly  = "internal/base/readonly"
+		secretref = "internal/base/secretref"
 		shutdown  = "internal/base/shutdown"
 		verified  = "internal/base/lastverified"
 		termtext  = "internal/termtext"
@@ -71,7 +72,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, causal, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, causal, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, secretref, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -132,12 +133,12 @@ func rules() []rule {
 		{dir: collector, own: []string{"core", health, watch, jobsyntax}, external: []string{promlib}},
 		{dir: watch, own: []string{"core", health}},
 		{
-			dir: "notify", own: []string{"core", cliptext, explain, health, notifykey, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{"core", cliptext, explain, health, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
-		{dir: "cli/handlers", own: []string{"core", jsontag, "evidence", jobsyntax, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
+		{dir: "cli/handlers", own: []string{"core", jsontag, "evidence", jobsyntax, secretref, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
 		{
 			dir: "cli/internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},
@@ -160,6 +161,7 @@ func rules() []rule {
 		{dir: termtext},
 		{dir: traceKeys},
 		{dir: "internal/base/spelling"},
+		{dir: secretref},
 		{dir: "internal/base/localport"},
 
 		// Programs.

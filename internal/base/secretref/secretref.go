@@ -51,6 +51,16 @@ func decode(handler string, data []byte) *payload {
 	return &p
 }
 
+// References returns the reference to each secret that a payload declares, in sorted order.
+func References(handler string, data []byte) (references []string) {
+	if p := decode(handler, data); p != nil {
+		for _, name := range slices.Sorted(maps.Keys(p.Secrets)) {
+			references = append(references, "${"+name+"}")
+		}
+	}
+	return references
+}
+
 // A Problem describes why a payload is invalid.
 type Problem struct{ Field, Problem, Remedy string }
 
