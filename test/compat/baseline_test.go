@@ -26,6 +26,7 @@ func TestBaseline(t *testing.T) {
 		"mixed-lanes-level-2": storeCheck(testMixedLanes).at(2).on(commit, 1, "redis"),
 		"mixed-overrides":     storeCheck(testMixedOverrides).at(2).on(commit, 1, "redis"),
 		"mixed-archive":       testMixedArchive,
+		"mixed-secrets":       testMixedSecrets,
 		"mixed-declarations":  testMixedDeclarations,
 		"downgraded-lanes":    testDowngradedLanes,
 		"repeated-put":        testRepeatedPut,

@@ -47,3 +47,31 @@ func testStoredSecrets(commit string) check {
 		x.expect(want)
 	}
 }
+
+// testMixedSecrets checks that an old pod keeps running the payloads that it has stored and leaves their
+// new form to a new pod, and that an edit, an export and a rollback keep their meaning.
+func testMixedSecrets(t *testing.T, released, current string) {
+	x := newScenario(t, redisStore(t))
+	write(t, filepath.Join(x.dir, "checker"), inputChecker)
+	write(t, filepath.Join(x.dir, "pw"), "correct-horse")
+	allowed := "file:" + filepath.Join(x.dir, "pw")
+	startServing(t, released, x.s, "old", "--secret-allow", allowed)
+	x.do(released, "job add secret --schedule manual --handler exec --payload "+secretPayload)
+	x.do(released, "job add literal --schedule manual --handler exec --payload "+literalPayload)
+
+	for _, line := range []string{"task enqueue exec --payload " + secretPayload, "job run secret --payload " + literalPayload} {
+		if r := call(t, current, x.dir, x.s.client, strings.ReplaceAll(line, "DIR", x.dir)); r.code == 0 || !strings.Contains(r.errors, "secrets_in") {
+			t.Errorf("belfry %s: exit code %d, %s", line, r.code, r.errors)
+		}
+	}
+	x.do(current, "job update literal --keep 3\njob run literal\njob run secret")
+	x.expect(map[string]int{"secret": 1})
+
+	startServing(t, current, x.s, "new", "--secret-allow", allowed)
+	x.expect(map[string]int{"secret": 1, "literal": 1})
+	x.do(released, "job update secret --keep 3")
+	x.do(current, "job rollback secret")
+	write(t, filepath.Join(x.dir, "export.yaml"), must(t, current, x.s, "job export").out)
+	x.do(current, "job import DIR/export.yaml\njob run literal\njob run secret")
+	x.expect(map[string]int{"secret": 2, "literal": 2})
+}
