@@ -96,7 +96,7 @@ func (c *container) environment(e *Entry) *containerEnv {
 		missing = append(missing, "all of envFrom")
 	}
 	if len(missing) > 0 {
-		e.remark("Kubernetes supplied these variables, so set them in the environment of the belfry pods: %s", strings.Join(missing, ", "))
+		e.remark("Kubernetes supplied these variables, so set them in the environment of the belfry pods, and pass passwords through the payload's secrets: %s", strings.Join(missing, ", "))
 	}
 	return env
 }

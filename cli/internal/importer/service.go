@@ -53,7 +53,7 @@ func (u *unit) environment(e *Entry) map[string]string {
 		}
 	}
 	if files := u.all("Service.EnvironmentFile"); len(files) > 0 {
-		e.remark("the service read variables from %s; set them in the environment of the belfry pods", strings.Join(files, ", "))
+		e.remark("the service read variables from %s; set them in the environment of the belfry pods, and pass passwords through the payload's secrets", strings.Join(files, ", "))
 		if len(env) > 0 {
 			e.remark("EnvironmentFile overrode Environment; if both set a variable, remove it from env in the payload, so that the pod's value applies")
 		}

@@ -25,7 +25,7 @@ jobs:
   # - with concurrencyPolicy Forbid, Kubernetes could start an overlapping run after the previous run ended, but belfry skips it; set overlap: queue to run it
   # - the command ran in the image postgres:17
   # - only the first container is imported; these containers are left out: wait-for-db
-  # - Kubernetes supplied these variables, so set them in the environment of the belfry pods: PGPASSWORD, all of envFrom
+  # - Kubernetes supplied these variables, so set them in the environment of the belfry pods, and pass passwords through the payload's secrets: PGPASSWORD, all of envFrom
   # - volumes were mounted at /backup
   # - the command contains $(DATABASE); if envFrom defined that variable, let a shell script read "$DATABASE" from the pod's environment, because every viewer of the job can read a value in the payload
   - id: db-backup
