@@ -72,7 +72,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, causal, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, secretref, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, causal, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
