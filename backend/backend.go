@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-io/belfry/backend/internal/storeurl"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -88,8 +89,8 @@ func localURL(name string) (address string, ok bool) {
 // schemes. All other errors come from the backend's [Opener].
 func (o Openers) Open(ctx context.Context, address string) (core.Store, error) {
 	full := Full(address)
-	scheme, _, found := strings.Cut(full, "://")
-	if !found {
+	scheme := storeurl.Scheme(full)
+	if scheme == "" {
 		return nil, o.unknownBackend(fmt.Sprintf("%q is not a URL or a backend name", Redact(address)), o.schemeHint(address))
 	}
 	open := o[strings.ToLower(scheme)]
@@ -122,7 +123,7 @@ func (o Openers) unknownBackend(problem, hint string) error {
 // schemeHint suggests a Redis URL if address is a host and port without a scheme.
 func (o Openers) schemeHint(address string) string {
 	_, port, err := net.SplitHostPort(address)
-	if err != nil || strings.Contains(address, "@") || port == "" || o["redis"] == nil {
+	if err != nil || Redact(address) != address || port == "" || o["redis"] == nil {
 		return ""
 	}
 	return "write redis://" + address + " if that is a Redis server, or "

@@ -161,11 +161,11 @@ func TestRedact(t *testing.T) {
 		"":                                  "",
 		"redis":                             "redis",
 		"redis://h:1/0":                     "redis://h:1/0",
-		"redis://u@h:1/0":                   "redis://u@h:1/0",
+		"redis://u@h:1/0":                   "redis://xxxxx@h:1/0",
 		"redis://u:hunter2@h:1/0":           "redis://u:xxxxx@h:1/0",
 		"redis://:hunter2@h:1/0":            "redis://:xxxxx@h:1/0",
-		"redis://u:hun/ter2@h:1/0":          "redis://u:xxxxx@h:1/0",
-		"redis://u:hunter2%zz@h:1/0?a=b":    "redis://u:xxxxx@h:1/0?xxxxx",
+		"redis://u:hun/ter2@h:1/0":          "redis://xxxxx",
+		"redis://u:hunter2%zz@h:1/0?a=b":    "redis://u:xxxxx@h:1/0?a=xxxxx",
 		"redis://u:hun@ter2@h:1/0":          "redis://u:xxxxx@h:1/0",
 		"u:hunter2@h":                       "u:xxxxx@h",
 		"raft://h?secret=hunter2&dir=/d":    "raft://h?secret=xxxxx&dir=/d",
@@ -173,6 +173,9 @@ func TestRedact(t *testing.T) {
 		"redis://u:hunter2@a:1,b:2,c:3/m?x": "redis://u:xxxxx@a:1,b:2,c:3/m?x",
 		"redis://h/0?pasword=hunter2":       "redis://h/0?pasword=xxxxx",
 		"redis://h/0?prefix=a&pw=hunter2":   "redis://h/0?prefix=a&pw=xxxxx",
+		"raft://h?dir=/a@b":                 "raft://h?dir=/a@b",
+		"raft://[::1]:1,[fe80::1%eth0]":     "raft://[::1]:1,[fe80::1%eth0]",
+		"x://h?password=h@u&nter=2&db=1":    "x://h?password=xxxxx&xxxxx&db=1",
 		"redis://":                          "redis://",
 		"redis://?prefix=a":                 "redis://?prefix=a",
 		"unix:///run/redis.sock":            "unix:///run/redis.sock",
@@ -185,15 +188,17 @@ func TestRedact(t *testing.T) {
 }
 
 func FuzzRedact(f *testing.F) {
-	f.Add("u", "h:6379/0")
-	f.Add("", "h")
-	f.Add("%", "[::1")
-	f.Fuzz(func(t *testing.T, user, rest string) {
-		if strings.ContainsAny(user+rest, "@?#/:") {
-			return // the input would not be parsed as a password
+	f.Add("u", "", "h:6379/0")
+	f.Add("", "?", "h")
+	f.Add("", "@b?c=", "h")
+	f.Add("%", "/#", "[::1")
+	f.Fuzz(func(t *testing.T, user, middle, rest string) {
+		const half = "hunter2"
+		isParameter := strings.Contains(middle, "=") && len(middle) > len("@b?c=") // may be one such as "?dir="
+		if strings.ContainsAny(user, "@?#/:") || isParameter || strings.Contains(user+rest, half) {
+			return
 		}
-		const password = "hunter2hunter2"
-		if got := backend.Redact("redis://" + user + ":" + password + "@" + rest); strings.Contains(got, password) {
+		if got := backend.Redact("redis://" + user + ":" + half + middle + half + "@" + rest); strings.Contains(got, half) {
 			t.Errorf("%q shows the password", got)
 		}
 	})

@@ -45,7 +45,7 @@ func ParseEntrant(text string, start bool) (Entrant, error) {
 		return Entrant{}, &core.FieldError{Field: "backends", Problem: fmt.Sprintf("%q is available only if the benchmark starts the server", text), Remedy: `add "--start"`}
 	}
 	return Entrant{}, &core.FieldError{
-		Field: "backends", Problem: fmt.Sprintf("%q is not a known backend", text), Remedy: `use "memory", "raft:1", "raft:3" or a URL, or add "--start" and name one of these servers: ` + strings.Join(Servers(), ", "),
+		Field: "backends", Problem: fmt.Sprintf("%q is not a known backend", backend.Redact(text)), Remedy: `use "memory", "raft:1", "raft:3" or a URL, or add "--start" and name one of these servers: ` + strings.Join(Servers(), ", "),
 	}
 }
 

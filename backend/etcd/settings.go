@@ -87,7 +87,7 @@ func (s *Settings) checkLogin() error {
 		return &core.FieldError{Field: "user", Problem: "a password is specified without a user", Remedy: "add a user name before the password in the URL"}
 	case s.Username != "" && s.Password == "" && s.PasswordFile == "":
 		return &core.FieldError{
-			Field: "password", Problem: "no password is specified for user " + s.Username,
+			Field: "password", Problem: "the user has no password", // the name may be a password that lacks its colon
 			Remedy: "add the password to the URL, or set \"password_file\"",
 		}
 	case s.PasswordFile != "":

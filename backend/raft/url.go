@@ -50,13 +50,13 @@ func parseURL(raw string) (Settings, error) {
 	if !ok || !strings.EqualFold(scheme, "raft") {
 		return Settings{}, &core.FieldError{Field: "scheme", Problem: "the URL scheme must be raft", Remedy: "write raft://host:port"}
 	}
+	splitSecret := strings.Contains(rest, "@") && storeurl.Misplaced(rest) // errors must not quote its parts
 	rest, query, _ := strings.Cut(rest, "?")
 	rest, path, hasPath := strings.Cut(rest, "/")
 	at := strings.LastIndexByte(rest, '@')
-	splitSecret := at < 0 && strings.Contains(query, "@") // the "?" may be part of a secret, which errors must not quote
-	if hasPath && path != "" || strings.Contains(rest+query, "#") || splitSecret && rest != "" {
+	if hasPath && path != "" || strings.Contains(rest+query, "#") || splitSecret {
 		return Settings{}, &core.FieldError{
-			Field: "hosts", Problem: "the URL has unexpected text after the host list",
+			Field: "hosts", Problem: "the URL has unexpected text in or after the host list",
 			Remedy: "put '?' before the parameters, and percent-encode any '/', '?' or '#' in the secret (as %2F, %3F or %23)",
 		}
 	}
@@ -127,7 +127,7 @@ func hostAddr(entry string) (string, error) {
 	}
 	if host == "" || !validHost(host) || !validPort(port) {
 		return "", &core.FieldError{
-			Field: "hosts", Problem: fmt.Sprintf("%q is not a valid address", entry),
+			Field: "hosts", Problem: "one of the hosts is not a valid address", // not quoted, because it may be a secret that lacks its "@"
 			Remedy: "write host:port,host:port, with IPv6 addresses in brackets",
 		}
 	}
@@ -141,7 +141,7 @@ func validHost(host string) bool {
 		return true
 	}
 	return !strings.ContainsFunc(host, func(r rune) bool {
-		return r <= ' ' || r == 0x7f || strings.ContainsRune(`@:/?#[]<>"\^{}|%,`, r)
+		return r <= ' ' || r == 0x7f || strings.ContainsRune(`@:/?#[]<>"\^{}|%,=`, r)
 	})
 }
 

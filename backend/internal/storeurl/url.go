@@ -24,12 +24,8 @@ import (
 // Errors are reported for field. They never quote the input, because an apparent host may be part
 // of a password.
 func Hosts(rest, field, port string) (one string, hosts []string, err error) {
-	authority, tail := rest, ""
-	if i := strings.IndexAny(rest, "/?#"); i >= 0 {
-		authority, tail = rest[:i], rest[i:]
-	}
-	at := strings.LastIndexByte(authority, '@') + 1
-	for host := range strings.SplitSeq(authority[at:], ",") {
+	user, list, tail := split(rest)
+	for host := range strings.SplitSeq(list, ",") {
 		u, err := url.Parse("host://" + host)
 		if err != nil || u.Hostname() == "" || u.Host != host || Misplaced(rest) {
 			return "", nil, &core.FieldError{
@@ -41,19 +37,7 @@ func Hosts(rest, field, port string) (one string, hosts []string, err error) {
 			hosts = append(hosts, addr)
 		}
 	}
-	return authority[:at] + hosts[0] + tail, hosts, nil
-}
-
-// Misplaced reports whether a password appears to contain an unescaped /, ? or #. The remainder of
-// such a password would be parsed as a path or parameter and could leak into an error message.
-func Misplaced(rest string) bool {
-	i := strings.IndexAny(rest, "/?#")
-	if i < 0 {
-		return false
-	}
-	path, query, _ := strings.Cut(rest[i:], "?")
-	parameter, _, _ := strings.Cut(query, "=")
-	return strings.Contains(path+parameter, "@")
+	return user + hosts[0] + tail, hosts, nil
 }
 
 // Parameters holds the query parameters of a store URL and collects their validation errors.

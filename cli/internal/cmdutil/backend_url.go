@@ -3,6 +3,7 @@ package cmdutil
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/backend"
@@ -27,16 +28,19 @@ func ClientURL(address string) string {
 		return address // opening the store will report the error
 	}
 	advertise, listen := values.Get("advertise"), values.Get("listen")
-	for _, name := range []string{"dir", "listen", "advertise", "voter", "leave", "dead_after", "disk_timeout", "election", "memory_quota"} {
-		values.Del(name)
-	}
+	memberOnly := []string{"dir", "listen", "advertise", "voter", "leave", "dead_after", "disk_timeout", "election", "memory_quota"}
+	// The other parameters keep their text, because encoding would hide the "@" of a secret with a "?".
+	kept := slices.DeleteFunc(strings.Split(query, "&"), func(pair string) bool {
+		name, _, _ := strings.Cut(pair, "=")
+		return pair == "" || slices.Contains(memberOnly, name)
+	})
 	if strings.HasSuffix(before, "://") || strings.HasSuffix(before, "@") { // a member's URL may omit the hosts
 		before += cmp.Or(advertise, listen, "127.0.0.1:7000")
 	}
-	if len(values) == 0 {
+	if len(kept) == 0 {
 		return before
 	}
-	return before + "?" + values.Encode()
+	return before + "?" + strings.Join(kept, "&")
 }
 
 // IsRaft reports whether url selects the Raft backend.

@@ -5,6 +5,7 @@ package traceexport
 import (
 	"context"
 	"log/slog"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,18 @@ func wantsTraces(env *cmdutil.Env, log *slog.Logger) bool {
 		return slices.Contains(traceChoices(env, log, "OTEL_TRACES_EXPORTER", "otlp", "none"), "otlp")
 	}
 	return otelSetting(env, "OTEL_EXPORTER_OTLP_ENDPOINT")+otelSetting(env, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") != ""
+}
+
+// malformedEndpoint returns the name of an endpoint variable that is invalid or has an "@" outside
+// its user information, or "". The exporter would print such a value, including any password.
+func malformedEndpoint(env *cmdutil.Env) string {
+	for _, name := range []string{"OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"} {
+		u, err := url.Parse(otelSetting(env, name))
+		if err != nil || strings.Contains(u.Opaque+u.EscapedPath()+u.RawQuery+u.Fragment, "@") {
+			return name
+		}
+	}
+	return ""
 }
 
 // traceChoices returns the supported values in a comma-separated variable. It warns about the
@@ -68,6 +81,11 @@ func Start(ctx context.Context, env *cmdutil.Env, options *core.Options) (end fu
 	log := options.Logger
 	options.OnEnqueue = tracing.OnEnqueue(noop.NewTracerProvider())
 	if !wantsTraces(env, log) {
+		return func() {}
+	}
+	if name := malformedEndpoint(env); name != "" {
+		log.Warn("tracing is disabled, because the endpoint is malformed; use a URL such as https://collector:4318",
+			slog.String("variable", name))
 		return func() {}
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { log.Warn("tracing: OpenTelemetry reported an error", slog.Any("error", err)) }))
