@@ -131,6 +131,7 @@ func (s *Store) newClient(o *goredis.Options, srv server) *goredis.Client {
 		return nil
 	}
 	o.Dialer = subscriptionDialer(o)
+	o.Dialer = exposeSocket(o.Dialer)
 	client := goredis.NewClient(o)
 	if s.settings.Instrument != nil {
 		s.settings.Instrument(client)

@@ -110,7 +110,7 @@ func StartSteadySentinels(t testing.TB, replicas int, args ...string) *Sentinels
 		s.Replicas = append(s.Replicas, StartReplica(t, s.Primary.Addr, args...))
 	}
 	for range 3 {
-		s.Addrs = append(s.Addrs, startSentinel(t, s.Primary.Addr))
+		s.Addrs = append(s.Addrs, StartSentinel(t, s.Primary.Addr))
 	}
 	for _, a := range s.Addrs {
 		waitfor.Condition(t, "the sentinels know one another and the replicas", func() bool {
@@ -121,7 +121,8 @@ func StartSteadySentinels(t testing.TB, replicas int, args ...string) *Sentinels
 	return s
 }
 
-func startSentinel(t testing.TB, primary string) string {
+// StartSentinel starts one sentinel for the server at the address primary, and returns its address.
+func StartSentinel(t testing.TB, primary string) string {
 	t.Helper()
 	binary := Find(t, "redis", "redis-server")
 	dir, addr := t.TempDir(), QuietAddr(t)
