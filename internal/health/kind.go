@@ -18,7 +18,8 @@ const (
 	// notification is possible.
 	StoreDown Kind = "store-down"
 
-	// StoreRollback means that pods have stopped because the store was rolled back. It is always severe.
+	// StoreRollback means that pods have stopped because the store was rolled back, or have resumed by
+	// themselves within the last hour after a failover or crash that lost writes. It is always severe.
 	// Its notification is "degraded", if a pod still runs.
 	StoreRollback Kind = "store-rollback"
 

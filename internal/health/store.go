@@ -72,6 +72,9 @@ func StoreKinds() []Kind {
 	return []Kind{StoreRollback, StoreSpace, StoreMembers, StoreSetting, Upgrading}
 }
 
+// rollbackSubject is also the setting of a finding about a loss after which the pods have resumed.
+const rollbackSubject = "rollback"
+
 // Problems returns the problems in the report.
 func (r *StoreReport) Problems() (found []Problem) {
 	if r.Rollback != "" {
@@ -86,6 +89,8 @@ func (r *StoreReport) Problems() (found []Problem) {
 			p.Kind = StoreSpace
 		case f.Topic == core.TopicMembers:
 			p.Kind = StoreMembers
+		case f.Setting == rollbackSubject:
+			p.Kind = StoreRollback
 		case f.Setting == string(Upgrading):
 			p.Kind = Upgrading
 		}
@@ -134,7 +139,7 @@ func Outage(err error) Problem {
 	p := Problem{Kind: StoreDown, Subject: "backend", Severity: Severe}
 	switch {
 	case errors.Is(err, core.ErrEpoch):
-		p.Kind, p.Subject = StoreRollback, "rollback"
+		p.Kind, p.Subject = StoreRollback, rollbackSubject
 		p.Cause = "the store was rolled back or emptied, and the pods that noticed have stopped claiming"
 		p.Remedy = Advise("restore newer data if you have any; to resume all pods with the current data, run belfry adopt")
 	case errors.Is(err, core.ErrMigrated):

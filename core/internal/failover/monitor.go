@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/eventloop"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/report"
+	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
@@ -35,8 +36,8 @@ type Config struct {
 // An Identity names the server that stores the data, and one continuous history of that data.
 type Identity struct{ Server, Epoch string }
 
-// A Monitor follows the store of one pod. Note, Check, Block, Blocked, ClaimsFrom and Rewind belong to
-// the event loop. Any goroutine may call the other methods.
+// A Monitor follows the store of one pod. Note, Check, Block, Blocked, Refused, ClaimsFrom and Rewind
+// belong to the event loop. Any goroutine may call the other methods.
 type Monitor struct {
 	config Config
 
@@ -48,6 +49,7 @@ type Monitor struct {
 	notedAt    time.Duration // when a response last confirmed the identity
 	claimsFrom clock.Micros
 	blocked    bool // the store was emptied or rolled back
+	refused    step.Refusal
 }
 
 // New returns a monitor that does not know its store yet.
@@ -72,6 +74,9 @@ func (m *Monitor) Epoch() string { return m.Identity().Epoch }
 
 // Blocked reports whether the pod waits until a rolled-back store is adopted.
 func (m *Monitor) Blocked() bool { return m.blocked }
+
+// Refused returns the latest rollback that has stopped the pod.
+func (m *Monitor) Refused() step.Refusal { return m.refused }
 
 // ClaimsFrom returns the end of the pause after a failover or an adoption.
 func (m *Monitor) ClaimsFrom() clock.Micros { return m.claimsFrom }

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/step"
 )
 
 // An adopter is a core.Adopter.
@@ -25,30 +26,46 @@ type rollbackReporter interface {
 
 // Block stops the claims because the store appears to have been emptied or rolled back. A single
 // response is not proof, because a server that was frozen during a failover can return stale data. The
-// monitor therefore checks again. If the rollback is confirmed, it reports it and waits until the store is
-// adopted.
+// monitor therefore checks again. If the store has a new epoch by then, the pod resumes in that epoch.
+// Otherwise the monitor reports the rollback, and waits until the store is adopted.
 func (m *Monitor) Block(err error) {
 	if m.blocked {
 		return
 	}
 	m.blocked = true
 	id := m.Identity()
+	refused := step.Refusal{Epoch: id.Epoch, At: m.config.Client.Clock.StoreTime()}
 	m.config.Loop.Go(func(ctx context.Context) {
-		if m.isStill(ctx, id) {
-			m.config.Loop.Post(func(clock.Reading) { m.blocked = false })
+		if current, ok := m.recheck(ctx); ok {
+			m.config.Loop.Post(func(now clock.Reading) { m.unblock(id, current, now) })
 			return
 		}
 		m.emit(fmt.Errorf(`this pod stopped claiming runs because the store was emptied or rolled back: %w; `+
 			`to accept the store's current data and resume, run "belfry adopt"`, err))
+		m.config.Loop.Post(func(clock.Reading) { m.refused = refused })
 		m.awaitAdoption(ctx)
 	})
 }
 
-func (m *Monitor) isStill(ctx context.Context, id Identity) bool {
+// recheck returns the store's identity, if the store accepts this pod's writes.
+func (m *Monitor) recheck(ctx context.Context) (Identity, bool) {
 	ctx, cancel := context.WithTimeout(ctx, m.config.Timeout)
 	defer cancel()
-	applied, err := m.config.Client.Store.Apply(ctx, nil)
-	return err == nil && id == Identity{applied.Server, applied.Epoch}
+	stamp, err := m.config.Client.SendEmpty(ctx)
+	if err != nil {
+		return Identity{}, false
+	}
+	return Identity{stamp.Server, stamp.Epoch}, true
+}
+
+// unblock resumes the claims of a pod that nobody had to help.
+func (m *Monitor) unblock(old, current Identity, now clock.Reading) {
+	m.blocked = false
+	m.Note(current, now)
+	if old.Epoch != current.Epoch {
+		m.config.Logger.Warn("the store was rolled back and has been adopted; this pod resumes", slog.String("epoch", current.Epoch))
+		m.pauseClaims(now)
+	}
 }
 
 // awaitAdoption lets the claims resume once the store accepts this pod's writes again.
@@ -61,6 +78,9 @@ func (m *Monitor) awaitAdoption(ctx context.Context) {
 		if m.probe(ctx) {
 			m.config.Loop.Post(func(now clock.Reading) {
 				m.blocked = false
+				if m.Epoch() == m.refused.Epoch { // the data has come back
+					m.refused = step.Refusal{}
+				}
 				m.pauseClaims(now)
 				m.emit(nil)
 			})

@@ -150,6 +150,7 @@ func (pod *Pod) envFor(job *heldJob, budget int, lead clock.Micros, now clock.Re
 	env.Now = now.Store
 	env.Lead = lead
 	env.Epoch = pod.store.Epoch()
+	env.Refused = pod.store.Refused()
 	env.Self = pod.session.id
 	env.Free = max(budget, 0)
 	env.CanRun = pod.filter.CanRun(job.Spec) && pod.admission.admitsFireTimes(job, now)

@@ -17,6 +17,7 @@ type Env struct {
 	Lead      clock.Micros      // how long before its fire time a trigger may be claimed
 	TTL       clock.Micros      // how long a claim is valid without renewal
 	Epoch     string            // the store's epoch; "" if unknown
+	Refused   Refusal           // the latest rollback that has stopped this pod; zero if there was none
 	Self      string            // the pod's session ID; "" for a client
 	Free      int               // how many triggers the pod may claim; 0 for clients and full pods
 	Actor     string            // who made the request, for the audit entry; "" if unknown
@@ -37,6 +38,12 @@ type Env struct {
 	Cordoned    func(session string) bool     // may be nil
 	Declines    func(*jobdef.Spec, *Run) bool // reports whether this pod leaves a due retry or rerun unclaimed; may be nil
 	NextClaim   func() string                 // returns a new claim ID
+}
+
+// A Refusal records when a store that was rolled back began to reject a pod's writes.
+type Refusal struct {
+	Epoch string // that the pod was using
+	At    clock.Micros
 }
 
 // Liveness is the status of a session as seen by one pod.

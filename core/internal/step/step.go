@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/internal/base/epochid"
 )
 
 // A stepper holds the working data of one state transition.
@@ -111,11 +113,23 @@ func (s *stepper) catchUp() bool {
 }
 
 // skipRolledBack skips the fire times that may have run before the store was rolled back, and
-// reports whether it decided all of them. It skips only up to the time at which this pod joined the
-// new epoch. A job may first be read long after that time, and its later fire times must still run.
+// reports whether it decided all of them. Later fire times must still run, so it takes the earliest
+// known time by which the lost data was out of use. That can be the time in the epoch's ID, the time
+// at which the store refused this pod, or the time at which this pod joined the new epoch.
 func (s *stepper) skipRolledBack() bool {
-	return s.skipPassed(min(s.env.Now, cmp.Or(s.env.Since, s.env.Now)), "adopted after the store was rolled back")
+	until := min(s.env.Now, cmp.Or(s.env.Since, s.env.Now))
+	if used, ok := epochid.LostUntil(s.state.Epoch, s.env.Epoch); ok {
+		until = min(until, clock.FromTime(used)+lostClaimMargin)
+	}
+	if refused := s.env.Refused; refused.Epoch == s.state.Epoch {
+		until = min(until, refused.At+lostClaimMargin)
+	}
+	return s.skipPassed(until, "adopted after the store was rolled back")
 }
+
+// lostClaimMargin is how far a lost claim can lie beyond the last known use of the lost data. A pod
+// that failed with the server may have written until the next heartbeat of the others was due.
+const lostClaimMargin = clock.Second + MaxLead
 
 // needsSessions reports whether an expired claim belongs to a session that is missing from the
 // pod's view. The caller must then read the sessions before anything is decided.

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/epochid"
 )
 
 // TestStep runs the scripts in testdata, which specify the behaviour of step. Most commands
@@ -118,7 +119,10 @@ func (sc *script) command(cmd string, a *args) error {
 		}
 		return nil
 	case "epoch":
-		sc.epoch = strings.Join(a.words(), "")
+		until := a.instant("lost-until", 0)
+		if sc.epoch = strings.Join(a.words(), ""); until != 0 {
+			sc.epoch = epochid.AfterLoss(sc.epoch, until.Time())
+		}
 		return nil
 	case "new-job":
 		sc.forget()
@@ -156,6 +160,7 @@ func (sc *script) env(pod string, a *args) Env {
 	}
 	if pod != "" {
 		e.Free, e.CanRun = a.number("free", 10), !a.flag("unable")
+		e.Refused = Refusal{Epoch: a.text("refused-in", ""), At: a.instant("refused-at", 0)}
 		if a.flag("declines") {
 			e.Declines = func(*jobdef.Spec, *Run) bool { return true }
 		}
