@@ -18,6 +18,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/scratch"
 )
 
 const (
@@ -204,7 +205,7 @@ func (h *host) start(ctx context.Context) (*readyResponse, error) {
 	run := h.runPeer
 	if h.peer == nil {
 		var err error
-		if h.store.Store, err = h.open(opening, h.config.Address); err != nil {
+		if h.store.Store, err = h.open(opening, scratch.URL(h.config.Address)); err != nil {
 			return nil, err
 		}
 		h.opened = append(h.opened, h.store.Store)
@@ -279,7 +280,7 @@ func (h *host) podStore(ctx context.Context) (core.Store, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, h.config.Wait)
 	defer cancel()
-	store, err := h.open(ctx, h.config.Address)
+	store, err := h.open(ctx, scratch.URL(h.config.Address))
 	if err != nil {
 		return nil, err
 	}

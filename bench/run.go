@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/scratch"
 )
 
 // Config specifies which store a benchmark uses and how the benchmark starts its child processes.
@@ -211,7 +212,7 @@ func (r *run) connect(ctx context.Context) (err error) {
 	case r.Peer != nil:
 		return r.Peer.Settled(ctx, r.target.address())
 	}
-	if r.store, err = r.Open(ctx, r.target.address()); err != nil {
+	if r.store, err = r.Open(ctx, scratch.URL(r.target.address())); err != nil {
 		return err
 	}
 	switch s := r.target.(type) {

@@ -70,7 +70,7 @@ func TestRunOnRedis(t *testing.T) {
 
 func testRunOnRedis(t *testing.T, w Workload) {
 	t.Helper()
-	server := proctest.StartRedis(t)
+	server := proctest.StartRedis(t, "--appendonly", "no")
 	client := clientOf(t, server)
 	if err := client.Set(t.Context(), "belfry:bench-mine:x", "1", 0).Err(); err != nil {
 		t.Fatal(err)

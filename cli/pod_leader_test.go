@@ -11,13 +11,16 @@ import (
 )
 
 // startLeader starts a pod that imports a job named "bell".
+// leaderURL also accepts a server without persistence.
+func leaderURL(r *proctest.Redis) string { return r.URL(patientRedis + "&unsafe=appendonly") }
+
 func startLeader(t *testing.T, r *proctest.Redis) *proctest.Pod {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "jobs.yaml")
 	if err := os.WriteFile(file, []byte("jobs:\n  - {id: bell, handler: log, schedule: every 1s}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return proctest.StartPod(t, binary(t), "leader", "--backend", r.URL(patientRedis), "--wait", waitfor.Limit.String(),
+	return proctest.StartPod(t, binary(t), "leader", "--backend", leaderURL(r), "--wait", waitfor.Limit.String(),
 		"--leader", "--jobs-file", file, "--on-rollback", "adopt")
 }
 
@@ -25,7 +28,7 @@ func startLeader(t *testing.T, r *proctest.Redis) *proctest.Pod {
 func awaitBell(t *testing.T, r *proctest.Redis) {
 	t.Helper()
 	waitfor.Condition(t, "the job has run", func() bool {
-		code, out, _ := run(t, r.URL(patientRedis), "job", "get", "bell", "--output", "json")
+		code, out, _ := run(t, leaderURL(r), "job", "get", "bell", "--output", "json")
 		return code == ExitOK && strings.Contains(out, `"kind": "succeeded"`)
 	})
 }
@@ -34,7 +37,7 @@ func awaitBell(t *testing.T, r *proctest.Redis) {
 // adopts the empty store and imports its jobs again.
 func TestLeaderReimportsJobs(t *testing.T) {
 	t.Parallel()
-	r := proctest.StartRedis(t)
+	r := proctest.StartRedis(t, "--appendonly", "no")
 	pod := startLeader(t, r)
 	awaitBell(t, r)
 	r.Kill()

@@ -4,6 +4,7 @@
 #   docker compose -f compose/redis.yml up --build
 #   docker compose -f compose/redis.yml run --rm analyzer  # print the report, during or after the run
 #   docker compose -f compose/redis.yml port scheduler-leader 8080  # print the dashboard address during the run
+#   docker compose -f compose/redis.yml exec scheduler-leader belfry token create me --role admin  # print a token for signing in
 #   docker compose -f compose/redis.yml down -v
 #
 # BELFRY_POD_FLAGS adds flags to every pod. For example, "--settle 10m" keeps the pods running for
@@ -71,7 +72,7 @@ services:
   scheduler-leader:
     <<: *pod
     build: *build
-    command: pod --name scheduler-leader --leader --jobs-file /etc/belfry/jobs.yaml --evidence /evidence --for 30s --http 0.0.0.0:8080 --http-guarded --http-hosts localhost ${BELFRY_POD_FLAGS:-}
+    command: pod --name scheduler-leader --leader --jobs-file /etc/belfry/jobs.yaml --evidence /evidence --for 30s --http 0.0.0.0:8080 --http-require-token ${BELFRY_POD_FLAGS:-}
     ports:
       - "127.0.0.1:${BELFRY_HTTP_PORT:-}:8080" # loopback only; a free port unless BELFRY_HTTP_PORT is set
     depends_on:

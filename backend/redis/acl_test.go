@@ -55,7 +55,7 @@ func TestExtraPrivileges(t *testing.T) {
 	checkPrivileges(t, proctest.StartRedis(t), []privilegeCase{
 		{"nothing", "", nil, nil},
 		{"settings are not told", "", []string{"-config|get"}, nil},
-		{"settings are not told, and demanded", "?durability=rdb", []string{"-config|get"}, []string{"CONFIG GET"}},
+		{"settings are not told, and demanded", "?durability=always", []string{"-config|get"}, []string{"CONFIG GET"}},
 		{"no keys", "", []string{"resetkeys"}, []string{"docs/operations/redis.md"}},
 		{"another database", "/1", nil, []string{"NOPERM", "select"}},
 		{"another database, allowed", "/1", []string{"+select"}, nil},
@@ -64,12 +64,15 @@ func TestExtraPrivileges(t *testing.T) {
 	})
 }
 
-// TestRelease_PrivilegeToWait is like TestExtraPrivileges, for the setting that needs a replica.
+// TestRelease_PrivilegeToWait is like TestExtraPrivileges, for a server with a replica.
 func TestRelease_PrivilegeToWait(t *testing.T) { //nolint:tparallel // the subtests change the same user
 	t.Parallel()
 	r := proctest.StartRedis(t)
 	proctest.StartReplica(t, r.Addr)
 	checkPrivileges(t, r, []privilegeCase{
+		{"no wait by default", "", nil, []string{"WAIT", "+wait", "unsafe=replicas"}},
+		{"no wait, accepted", "?unsafe=replicas", nil, nil},
+		{"wait by default", "", []string{"+wait"}, nil},
 		{"no wait", "?confirm=replicas:1/10s", nil, []string{"WAIT", "+wait"}},
 		{"wait", "?confirm=replicas:1/10s", []string{"+wait"}, nil},
 	})

@@ -119,7 +119,7 @@ func (s *Store) applyRound(ctx context.Context, b *batch) error {
 			continue
 		}
 		if refusal := firstEpochError(failed); refusal != nil {
-			s.reportRollbacks(ctx, failed)
+			s.handleRollbacks(ctx, failed)
 			return refusal
 		}
 		switch {

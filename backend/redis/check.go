@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 
 	goredis "github.com/redis/go-redis/v9"
 
@@ -25,13 +24,15 @@ type serverInfo struct {
 	policy      string            // eviction policy; empty if the server allows no command that reports it
 	unavailable []string          // commands that the server refused to run
 
+	waitErr error // why the server refuses to run WAIT; nil if it runs the command
+
 	policyAccepted bool // the URL has unsafe=maxmemory-policy
 }
 
 // checkedSettings returns the settings that must be read with CONFIG GET because INFO may not
 // report them.
 func checkedSettings() []string {
-	return []string{"appendfsync", "save", "min-replicas-to-write", "cluster-require-full-coverage", "auto-aof-rewrite-percentage", "maxmemory-policy"}
+	return []string{"appendonly", "appendfsync", "no-appendfsync-on-rewrite", "save", "cluster-require-full-coverage", "auto-aof-rewrite-percentage", "maxmemory-policy"}
 }
 
 // Check implements [core.Checker].
@@ -40,7 +41,11 @@ func (s *Store) Check(ctx context.Context) ([]core.Finding, error) {
 	if err != nil {
 		return nil, fmt.Errorf("check: %w", err)
 	}
-	return slices.Concat(s.allFindings(ctx, all), s.channelFindings(ctx, s.tryPublish, s.trySubscribe), s.certificateFindings(ctx, all)), nil
+	loss, err := s.lossFindings(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("check: %w", err)
+	}
+	return slices.Concat(loss, s.allFindings(ctx, all), s.channelFindings(ctx, s.tryPublish, s.trySubscribe), s.certificateFindings(ctx, all)), nil
 }
 
 // checkServers returns an error if any server is certain to lose claims or is less durable than the
@@ -62,7 +67,7 @@ func (s *Store) checkServers(ctx context.Context) error {
 	for _, found := range slices.Concat(identityFindings(all[0]), s.channelFindings(ctx, s.tryPublish)) {
 		backend.Logger(ctx).Warn("the Redis server limits belfry", slog.String("problem", found.Problem), slog.String("remedy", found.Remedy))
 	}
-	return s.checkWaitAllowed(ctx)
+	return nil
 }
 
 func (s *Store) checkServer(f serverInfo) error {
@@ -77,7 +82,7 @@ func (s *Store) checkServer(f serverInfo) error {
 			}
 		}
 	}
-	if err := s.checkReplicaCount(f); err != nil {
+	if err := s.checkReplicas(f); err != nil {
 		return err
 	}
 	return checkDurability(f, s.settings.Durability)
@@ -89,6 +94,11 @@ func (s *Store) serverInfos(ctx context.Context, settings []string) ([]serverInf
 		var all []serverInfo
 		for _, n := range r.view.nodes {
 			f, err := readServerInfo(ctx, n.client, settings)
+			if err == nil && (f.number("connected_slaves") > 0 || s.settings.Confirm.Replicas > 0) {
+				if err = n.client.Do(ctx, "wait", 0, 1).Err(); commandUnavailable(err) {
+					f.waitErr, err = err, nil
+				}
+			}
 			if err != nil {
 				r.failed = append(r.failed, failure{n, err})
 				return nil, r.view.wrapError(n, err)
@@ -108,7 +118,9 @@ func readServerInfo(ctx context.Context, c *goredis.Client, settings []string) (
 	text, err := c.Info(ctx).Result()
 	if commandUnavailable(err) {
 		f.unavailable = append(f.unavailable, "INFO")
-	} else if err != nil {
+		err = c.Ping(ctx).Err() // the refusal may have come from the setup of the connection
+	}
+	if err != nil {
 		return serverInfo{}, err
 	}
 	f.info = parseInfo(text)
@@ -154,70 +166,18 @@ func serverFindings(f serverInfo) []core.Finding {
 	return append(found, healthFindings(f)...)
 }
 
-// persistenceFindings reports the data that would be lost if the server's process or machine
-// crashed.
-func persistenceFindings(f serverInfo) []core.Finding {
-	if f.info["aof_enabled"] == "" || f.hostedBy(memoryDB) {
+// replicationFindings reports what would let a failover lose writes.
+func replicationFindings(f serverInfo) []core.Finding {
+	if f.info["role"] != "master" || f.number("connected_slaves") == 0 || f.hostedBy(memoryDB) {
 		return nil
 	}
 	var found remote.Findings
 	switch {
-	case f.info["aof_enabled"] == "0" && f.hostedBy(elastiCache):
-		found = elastiCacheFindings(f)
-	case f.info["aof_enabled"] == "0" && f.config["save"] == "" && f.hasSetting("save"):
-		found.Severe("appendonly", "persistence is disabled, so a restart loses all jobs and claims", configRemedy("appendonly", "yes"))
-	case f.info["aof_enabled"] == "0":
-		found.Severe("appendonly", "only snapshots are enabled, so a crash loses the claims made since the last snapshot and those triggers run again",
-			f.appendOnlyRemedy())
-	case f.config["appendfsync"] == "no":
-		found.Severe("appendfsync", "the append-only file is never synced, so a machine crash loses about 30 s of claims",
-			configRemedy("appendfsync", "everysec"))
-	case f.config["appendfsync"] == "everysec":
-		found.Add("appendfsync", "with everysec, a machine crash loses up to 1 s of claims, and killing the process loses the claims made since the current disk sync began; pods that saw the lost claims detect the rollback and stop",
-			configRemedy("appendfsync", "always")+" (this costs one disk sync per batch)")
+	case errorCode(f.waitErr) == "NOPERM":
+		found.Severe("replicas", "the user may not run WAIT, so a failover loses the latest tasks and claims", waitRemedy)
+	case f.waitErr != nil:
+		found.Add("replicas", "the server has no WAIT command, so a failover can lose the latest tasks and claims",
+			"use a server that has the command, or make the jobs idempotent")
 	}
-	for _, name := range []string{"aof_last_write_status", "rdb_last_bgsave_status"} {
-		if v := f.info[name]; v != "" && v != "ok" {
-			found.Severe(name, "the last write to disk failed: "+v,
-				"check the server's log; the disk is usually full or read-only")
-		}
-	}
-	return found
-}
-
-// replicationFindings reports the data that would be lost in a failover.
-func replicationFindings(f serverInfo) []core.Finding {
-	n := f.info["connected_slaves"]
-	if f.info["role"] != "master" || n == "" || n == "0" || f.hostedBy(memoryDB) {
-		return nil
-	}
-	return append([]core.Finding{{
-		Setting: "replication",
-		Problem: "a failover can lose recent job claims because replication is asynchronous (connected replicas: " + n + ")",
-		Remedy:  "to limit the loss, set \"min-replicas-to-write 1\" and \"min-replicas-max-lag 10\" in Redis",
-	}}, replicaLagFindings(f)...)
-}
-
-// hasSetting reports whether CONFIG GET returned the setting. An empty string is a valid value for
-// some settings.
-func (f *serverInfo) hasSetting(setting string) bool {
-	_, ok := f.config[setting]
-	return ok
-}
-
-// checkDurability returns an error unless the server is known to meet the required durability.
-func checkDurability(f serverInfo, want Durability) error {
-	aof := f.info["aof_enabled"] == "1"
-	switch {
-	case want == "",
-		want == DurabilityRDB && (aof || f.config["save"] != ""),
-		want == DurabilityAOF && aof,
-		want == DurabilityAlways && aof && f.config["appendfsync"] == "always":
-		return nil
-	}
-	state := fmt.Sprintf("appendonly=%v appendfsync=%q save=%q", aof, f.config["appendfsync"], f.config["save"])
-	if len(f.unavailable) > 0 {
-		state = "unknown because the server does not allow " + strings.Join(f.unavailable, " and ")
-	}
-	return fmt.Errorf("the URL requires \"durability=%s\", but the server's persistence settings are %s; change the server's settings, or lower the durability level in the URL", want, state)
+	return append(found, replicaLagFindings(f)...)
 }

@@ -36,17 +36,14 @@ func TestOpenRefusesUnsafeServers(t *testing.T) {
 	}{
 		{"eviction", []string{"--maxmemory-policy", "allkeys-lru"}, "", "noeviction", "unsafe=maxmemory-policy"},
 		{"replica", []string{"--replicaof", host + " " + port}, "", "primary, " + primary.Addr, ""},
-		{"durability aof", nil, "durability=aof", `requires "durability=aof"`, "durability=rdb&prefix=y"},
+		{"stock", []string{"--appendonly", "no", "--save", "60 1"}, "", `run "redis-cli config set appendonly yes"`, "unsafe=appendonly"},
+		{"durability aof", []string{"--appendonly", "no", "--save", "60 1"}, "durability=aof&unsafe=appendonly", `requires "durability=aof"`, "durability=rdb&unsafe=appendonly"},
+		{"skipped syncs", []string{"--appendfsync", "always", "--no-appendfsync-on-rewrite", "yes"}, "durability=always", "no-appendfsync-on-rewrite=true", "durability=aof"},
 		{"durability always", []string{"--appendonly", "yes"}, "durability=always", "everysec", "durability=aof"},
-		{"durability rdb", nil, "durability=rdb", `requires "durability=rdb"`, ""},
+		{"durability rdb", []string{"--appendonly", "no"}, "durability=rdb&unsafe=appendonly", `requires "durability=rdb"`, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := proctest.StartRedis(t, tc.args...)
-			if tc.name == "durability aof" {
-				if err := raw(t, r).ConfigSet(t.Context(), "save", "60 1").Err(); err != nil {
-					t.Fatal(err)
-				}
-			}
 			_, err := tryOpen(t.Context(), r.URL(tc.query))
 			if err == nil || !strings.Contains(err.Error(), tc.refused) {
 				t.Errorf("open: %v, want an error with %q", err, tc.refused)
@@ -58,6 +55,16 @@ func TestOpenRefusesUnsafeServers(t *testing.T) {
 	}
 }
 
+// A replica takes the place of an append-only file, also while it is being replaced.
+func TestReplicaIsEnoughPersistence(t *testing.T) {
+	t.Parallel()
+	primary := proctest.StartRedis(t, "--appendonly", "no", "--repl-diskless-sync-delay", "0")
+	replica := proctest.StartReplica(t, primary.Addr, "--appendonly", "no")
+	open(t, primary.URL(""))
+	failOver(t, primary, replica)
+	open(t, replica.URL(""))
+}
+
 func TestFindings(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
@@ -65,14 +72,15 @@ func TestFindings(t *testing.T) {
 		want   []string
 		severe bool
 	}{
-		{"nothing on disk", nil, []string{"appendonly"}, true},
-		{"snapshots", []string{"--save", "60 1"}, []string{"appendonly"}, true},
+		{"nothing on disk", []string{"--appendonly", "no"}, []string{"appendonly"}, true},
+		{"snapshots", []string{"--appendonly", "no", "--save", "60 1"}, []string{"appendonly"}, true},
 		{"everysec", []string{"--appendonly", "yes"}, []string{"appendfsync"}, false},
 		{"never synced", []string{"--appendonly", "yes", "--appendfsync", "no"}, []string{"appendfsync"}, true},
+		{"skipped syncs", []string{"--appendfsync", "always", "--no-appendfsync-on-rewrite", "yes"}, []string{"no-appendfsync-on-rewrite"}, true},
 		{"always", []string{"--appendonly", "yes", "--appendfsync", "always"}, nil, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s := open(t, proctest.StartRedis(t, tc.args...).URL(""))
+			s := open(t, proctest.StartRedis(t, tc.args...).URL("unsafe=appendonly"))
 			found, err := s.Check(t.Context())
 			if err != nil || !slices.Equal(settingsOf(found), tc.want) {
 				t.Fatalf("findings are %+v, %v; want %v", found, err, tc.want)
@@ -86,7 +94,7 @@ func TestFindings(t *testing.T) {
 		info:   parseInfo("# Replication\r\nrole:master\r\nconnected_slaves:2\r\naof_enabled:1\r\naof_last_write_status:err\r\n"),
 		config: map[string]string{"appendfsync": "always"},
 	})
-	if got := settingsOf(found); !slices.Equal(got, []string{"aof_last_write_status", "replication"}) {
+	if got := settingsOf(found); !slices.Equal(got, []string{"aof_last_write_status"}) {
 		t.Errorf("findings are %v", got)
 	}
 }
@@ -103,7 +111,7 @@ func TestDeniedChecksAreReported(t *testing.T) {
 	if err != nil || !slices.Contains(settingsOf(found), "CONFIG GET") {
 		t.Errorf("findings are %+v, %v", found, err)
 	}
-	if _, err := tryOpen(t.Context(), url+"?durability=rdb"); err == nil || !strings.Contains(err.Error(), "unknown because the server does not allow CONFIG GET") {
+	if _, err := tryOpen(t.Context(), url+"?durability=always"); err == nil || !strings.Contains(err.Error(), "unknown because the server does not allow CONFIG GET") {
 		t.Errorf("demanded and not to be checked: %v", err)
 	}
 	if err := admin.ACLSetUser(t.Context(), "pod", "-info").Err(); err != nil {
@@ -112,7 +120,10 @@ func TestDeniedChecksAreReported(t *testing.T) {
 	if _, err := tryOpen(t.Context(), url); err == nil || !strings.Contains(err.Error(), "unsafe=run_id") {
 		t.Errorf("a server that does not tell its run_id: %v", err)
 	}
-	s = open(t, url+"?unsafe=run_id")
+	if _, err := tryOpen(t.Context(), url+"?unsafe=run_id"); err == nil || !strings.Contains(err.Error(), "unsafe=appendonly") {
+		t.Errorf("a server that hides its persistence: %v", err)
+	}
+	s = open(t, url+"?unsafe=run_id,appendonly")
 	apply(t, s, create("a", epochDay, "one"))
 	if found, err := s.Check(t.Context()); err != nil || !slices.Contains(settingsOf(found), "INFO") {
 		t.Errorf("findings are %+v, %v", found, err)

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -13,18 +12,16 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// Confirm specifies how many replicas must acknowledge a write before the write counts as
-// successful.
+// Confirm is a minimum number of replicas that must acknowledge each write.
 //
-// If Replicas is greater than 0, a pod starts a handler only after the pod's claim on the run has
-// been replicated. The claim survives a failover if the new primary is one of the replicas that
-// acknowledged the claim.
+// Without it, a write waits for the replicas that are in sync, and continues on the primary alone
+// if they all fail. With it, work stops instead, so that no write exists on one server only.
 //
 // If too few replicas acknowledge a batch in time, [Store.Apply] reports every write in the batch
 // as uncertain. Even a version conflict is reported as uncertain. The conflict was caused by an
 // earlier write, and a failover could undo that write.
 type Confirm struct {
-	Replicas int           // number of replicas to wait for; 0 means only the primary
+	Replicas int           // the minimum number of replicas; 0 means none
 	Within   time.Duration // how long to wait, from 10 ms to 10 s; 0 means 1 s
 }
 
@@ -79,45 +76,21 @@ func (e *unconfirmedError) Error() string {
 	return fmt.Sprintf("the write was confirmed by %d of %d replicas within %v; check that the replicas are connected and not lagging", e.got, e.want.Replicas, e.want.Within)
 }
 
-// waitCommand returns the WAIT command to send after writes, or nil if no confirmation is
-// configured. It must be sent on the same connection, because WAIT only covers writes made on its
-// own connection.
-func (s *Store) waitCommand(ctx context.Context) *goredis.Cmd {
-	c := s.settings.Confirm
-	if c.Replicas == 0 {
-		return nil
-	}
-	return goredis.NewCmd(ctx, "wait", c.Replicas, c.Within.Milliseconds())
-}
-
-// needsConfirmation reports whether the call's reply counts only if the replicas confirm it. A
-// read-only or refused call writes nothing, so WAIT does not cover what it has read.
-func (c *call) needsConfirmation() bool { return !c.reply.refused && c.confirm }
-
-// confirmsFirstEpoch reports whether a new store can be opened only once the replicas have its epoch.
+// confirmsFirstEpoch reports whether a new store can be opened only once the replicas of [Confirm]
+// have its epoch.
 func (s *Store) confirmsFirstEpoch() bool {
 	return s.settings.Confirm.Replicas > 0 && !s.settings.accepts("replicas")
 }
 
-// addWaits ends each node's pipeline with WAIT, if confirmation is configured.
-func (r *readPipeline) addWaits(ctx context.Context) (waits []*goredis.Cmd) {
-	for _, p := range r.pipes {
-		if wait := r.store.waitCommand(ctx); wait != nil && p != nil {
-			_ = p.Process(ctx, wait) // errors are stored in the command
-			waits = append(waits, wait)
-		}
-	}
-	return waits
-}
-
-// checkConfirmed returns an error unless enough replicas acknowledged the write.
-func (s *Store) checkConfirmed(wait *goredis.Cmd) error {
+// checkMinimum returns an error unless the replicas of [Confirm] have acknowledged a write. The
+// command is nil if none are required.
+func (s *Store) checkMinimum(wait *goredis.Cmd) error {
 	if wait == nil {
 		return nil
 	}
 	got, err := wait.Int64()
 	if err != nil {
-		return fmt.Errorf("wait for replicas: %w", opaqueError{err})
+		return fmt.Errorf("wait for the replicas: %w", opaqueError{err})
 	}
 	if got < int64(s.settings.Confirm.Replicas) {
 		return &unconfirmedError{want: s.settings.Confirm, got: got}
@@ -125,37 +98,13 @@ func (s *Store) checkConfirmed(wait *goredis.Cmd) error {
 	return nil
 }
 
-// An opaqueError hides the Redis error reply that it wraps. It is used for errors from WAIT, which
-// must not be mistaken for a rejection of the preceding write. The outcome of that write is
-// uncertain.
-type opaqueError struct{ error }
-
-// checkWaitAllowed returns an error if confirmation is configured and the Redis user cannot run
-// WAIT.
-func (s *Store) checkWaitAllowed(ctx context.Context) error {
+// checkReplicas returns an error if the server has too few connected replicas to confirm a write,
+// or if the client may not wait for them.
+func (s *Store) checkReplicas(f serverInfo) error {
 	want := s.settings.Confirm.Replicas
-	if want == 0 {
-		return nil
+	if want > 0 && f.waitErr != nil {
+		return fmt.Errorf("the setting \"confirm=replicas:%d\" requires the WAIT command: %w; %s", want, f.waitErr, waitRemedy)
 	}
-	_, err := read(ctx, s, func(ctx context.Context, r *readPipeline) (any, error) {
-		for _, n := range r.view.nodes {
-			if err := n.client.Do(ctx, "wait", 0, 1).Err(); err != nil {
-				r.failed = append(r.failed, failure{n, err})
-				return nil, r.view.wrapError(n, err)
-			}
-		}
-		return nil, nil //nolint:nilnil // the check has no result value
-	})
-	if err != nil {
-		return fmt.Errorf("the setting \"confirm=replicas:%d\" requires the WAIT command: %w; allow the command with \"ACL SETUSER USERNAME +wait\"", want, err)
-	}
-	return nil
-}
-
-// checkReplicaCount returns an error if the server has too few connected replicas to confirm a
-// write.
-func (s *Store) checkReplicaCount(f serverInfo) error {
-	want := s.settings.Confirm.Replicas
 	n, sent := f.info["connected_slaves"] // skip the check if INFO does not report the count
 	if got, err := strconv.Atoi(n); !sent || err == nil && got >= want || s.settings.accepts("replicas") {
 		return nil
@@ -163,3 +112,5 @@ func (s *Store) checkReplicaCount(f serverInfo) error {
 	return fmt.Errorf("replicas: the URL requires \"confirm=replicas:%d\", but the number of connected replicas is only %s; "+
 		"connect more replicas, or add \"unsafe=replicas\" to the URL to skip this check", want, n)
 }
+
+const waitRemedy = "allow the command with \"ACL SETUSER USERNAME +wait\""

@@ -19,7 +19,7 @@ import (
 // kernel's buffers when it resumed.
 func lagging(t *testing.T) (primary, replica *proctest.Redis, link *proctest.Proxy) {
 	t.Helper()
-	primary = proctest.StartRedis(t)
+	primary = proctest.StartRedis(t, "--repl-diskless-sync-delay", "0")
 	link = proctest.StartProxy(t, primary.Addr)
 	return primary, proctest.StartReplica(t, link.Addr), link
 }
@@ -33,12 +33,12 @@ func failOver(t *testing.T, primary, replica *proctest.Redis) {
 	}
 }
 
-// TestRelease_FailoverLosesUnconfirmedClaims shows that without confirm, a failover loses unreplicated
-// claims and they can be granted again. It is the control for TestConfirmedClaimsOutliveFailover.
+// TestRelease_FailoverLosesUnconfirmedClaims shows that with unsafe=replicas, a failover loses
+// unreplicated claims and they can be granted again. It is the control for TestConfirmedClaimsOutliveFailover.
 func TestRelease_FailoverLosesUnconfirmedClaims(t *testing.T) {
 	t.Parallel()
 	primary, replica, link := lagging(t)
-	s := open(t, primary.URL(""))
+	s := open(t, primary.URL("unsafe=replicas"))
 	apply(t, s, create("a", epochDay, "due"))
 	rec := get(t, s, "a")
 	waitForReplica(t, primary)
@@ -83,7 +83,7 @@ func TestConfirmedClaimsOutliveFailover(t *testing.T) {
 }
 
 // Clients see the commit number of an unconfirmed write in several ways. A failover that loses this
-// write is a rollback only for a client that needs no confirmation.
+// write is a rollback only for a client that does not wait for the replicas.
 func TestLossOfUnconfirmedWritesIsNoRollback(t *testing.T) {
 	t.Parallel()
 	primary, replica, link := lagging(t)
@@ -112,7 +112,8 @@ func TestLossOfUnconfirmedWritesIsNoRollback(t *testing.T) {
 		{"sent an empty batch", probed, nil},
 		{"learned of an adoption", outdated, nil},
 		{"connected", connect(confirm), nil},
-		{"connected without confirm", connect(""), core.ErrEpoch},
+		{"connected without confirm", connect(""), nil},
+		{"connected with unsafe=replicas", connect("unsafe=replicas"), core.ErrEpoch},
 	}
 	failOver(t, primary, replica)
 	address.Store(&replica.Addr)
@@ -127,16 +128,17 @@ func TestLossOfUnconfirmedWritesIsNoRollback(t *testing.T) {
 func TestLossOfConfirmedWritesIsARollback(t *testing.T) {
 	t.Parallel()
 	primary, stale, link := lagging(t)
-	proctest.StartReplica(t, primary.Addr)
+	current := proctest.StartReplica(t, primary.Addr)
 	apply(t, open(t, primary.URL("confirm=replicas:2/10s")), create("a", epochDay, "on both replicas"))
 	var address atomic.Pointer[string]
 	address.Store(&primary.Addr)
-	s := openFollowing(t, primary.URL("confirm=replicas:1/10s"), &address)
+	s := openFollowing(t, primary.URL("confirm=replicas:1/10s&unsafe=replicas"), &address)
 
 	link.Set(proctest.Lose, proctest.Lose)
 	apply(t, s, create("b", epochDay, "on one replica"))
 	apply(t, s)
 	failOver(t, primary, stale)
+	current.Follow(stale.Addr)
 	address.Store(&stale.Addr)
 	if err := epochVerdict(t, s); err == nil || !strings.Contains(err.Error(), "gone back") {
 		t.Errorf("got %v, want a rollback", err)

@@ -18,6 +18,8 @@ type epochState struct {
 	id     string // epoch ID; empty if not yet known
 	commit uint64 // highest commit number acknowledged to this client
 	runID  string // run_id of the server that acknowledged it; empty if not recorded
+
+	contact contact
 }
 
 // runIDFor returns the run_id that a request to the server to should give as the source of
@@ -87,11 +89,11 @@ func (s *Store) needsFirstEpoch(calls []*call) bool {
 // observeEpoch records the epoch state in the response to c, keeping the highest commit number. A
 // response to a request from before an adoption is ignored.
 //
-// If writes need confirmation, only a confirmed commit number counts. Any other may include writes
+// If the server has replicas, only a confirmed commit number counts. Any other may include writes
 // that were never acknowledged, whose loss in a failover is not a rollback.
 func (s *Store) observeEpoch(c *call) {
 	got := c.reply.epoch
-	if s.settings.Confirm.Replicas > 0 && !c.needsConfirmation() {
+	if !c.durable {
 		got.commit = 0
 	}
 	s.mu.Lock()
@@ -99,10 +101,12 @@ func (s *Store) observeEpoch(c *call) {
 	switch k := &s.known.byPartition[c.partition]; k.id {
 	case got.id:
 		if got.commit >= k.commit {
-			*k = got
+			k.commit, k.runID = got.commit, got.runID
 		}
+		k.contact.record(k.commit, c.reply.now, time.Now())
 	case c.known.id:
 		*k = got
+		k.contact.record(k.commit, c.reply.now, time.Now())
 		s.known.updateName()
 	}
 }
@@ -116,7 +120,7 @@ func (s *Store) epochError(c *call) error {
 	if s.layout.cluster {
 		where = "shard " + tagName(c.partition)
 	}
-	e := &rollbackError{partition: c.partition, known: known.id}
+	e := &rollbackError{partition: c.partition, known: known, found: r.epoch}
 	switch {
 	case r.adopted:
 		s.observeEpoch(c)

@@ -17,7 +17,7 @@ const unreportedPolicy = "(not reported)"
 // to be safe pass. The empty string means that the policy has not been read.
 func mayEvict(policy string) bool {
 	switch policy {
-	case "", "noeviction", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl":
+	case "", "noeviction", "volatile-lru", "volatile-lrm", "volatile-lfu", "volatile-random", "volatile-ttl":
 		return false
 	}
 	return true

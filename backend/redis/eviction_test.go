@@ -11,8 +11,8 @@ import (
 
 func TestMayEvict(t *testing.T) {
 	for policy, want := range map[string]bool{
-		"noeviction": false, "volatile-lru": false, "volatile-lfu": false, "volatile-random": false, "volatile-ttl": false,
-		"allkeys-lru": true, "optimistic-volatile": true, "eviction": true, "volatile-then-all": true,
+		"noeviction": false, "volatile-lru": false, "volatile-lrm": false, "volatile-lfu": false, "volatile-random": false, "volatile-ttl": false,
+		"allkeys-lru": true, "allkeys-lrm": true, "optimistic-volatile": true, "eviction": true, "volatile-then-all": true,
 	} {
 		if got := mayEvict(policy); got != want {
 			t.Errorf("mayEvict(%q) = %v", policy, got)

@@ -147,8 +147,8 @@ func TestEmptiedStoreIsNoticed(t *testing.T) {
 }
 
 func TestRolledBackStoreIsNoticed(t *testing.T) {
-	r := proctest.StartRedis(t)
-	s := open(t, r.URL(""))
+	r := proctest.StartRedis(t, "--appendonly", "no")
+	s := open(t, r.URL("unsafe=appendonly"))
 	c := raw(t, r)
 	apply(t, s, create("a", epochDay, "one"))
 	if err := c.Save(t.Context()).Err(); err != nil {
@@ -184,8 +184,9 @@ func TestRolledBackStoreIsNoticed(t *testing.T) {
 // store is adopted, no matter how much new clients have committed since. This must hold whether the
 // client's first request comes before or after those commits.
 func TestRolledBackStoreIsNotOvertaken(t *testing.T) {
-	r := proctest.StartRedis(t)
-	first, last, other := open(t, r.URL("")), open(t, r.URL("")), open(t, r.URL(""))
+	r := proctest.StartRedis(t, "--appendonly", "no")
+	url := r.URL("unsafe=appendonly")
+	first, last, other := open(t, url), open(t, url), open(t, url)
 	apply(t, first, create("a", epochDay, "one"))
 	if _, err := other.Apply(t.Context(), nil); err != nil {
 		t.Fatal(err)

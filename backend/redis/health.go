@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"strconv"
-	"strings"
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
@@ -77,7 +76,7 @@ func diskFindings(f serverInfo) []core.Finding {
 	add := func(setting, remedy, format string, args ...any) {
 		found = append(found, core.Finding{Setting: setting, Problem: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
-	if aof := f.info["aof_enabled"] == "1"; aof {
+	if f.hasAOF() {
 		size := mebibytes(f.number("aof_current_size"))
 		if v := f.info["aof_last_bgrewrite_status"]; v != "" && v != "ok" {
 			add("aof_last_bgrewrite_status", "check the server's log; usually the disk is full or the fork failed for lack of memory (set vm.overcommit_memory=1)",
@@ -102,23 +101,14 @@ func diskFindings(f serverInfo) []core.Finding {
 // replicaLagFindings reports replicas that are still syncing or are lagging behind the primary.
 func replicaLagFindings(f serverInfo) []core.Finding {
 	var found remote.Findings
-	for i := range int(f.number("connected_slaves")) {
-		r := map[string]string{}
-		for part := range strings.SplitSeq(f.info[fmt.Sprint("slave", i)], ",") {
-			k, v, _ := strings.Cut(part, "=")
-			r[k] = v
-		}
-		if r["ip"] == "" {
-			continue
-		}
-		name := "replica " + net.JoinHostPort(r["ip"], r["port"])
-		lag, err := strconv.Atoi(r["lag"])
-		switch behind := time.Duration(lag) * time.Second; {
-		case r["state"] != "online":
-			found.Add(name, "the replica has not finished syncing ("+r["state"]+"), so a failover to it would lose data",
+	for _, r := range replicasOf(f.info) {
+		name := "replica " + net.JoinHostPort(r.ip, r.port)
+		switch {
+		case r.state != "online":
+			found.Add(name, "the replica has not finished syncing ("+r.state+"), so a failover to it would lose data",
 				"wait until the replica is online; if it stays in this state, check its log")
-		case err == nil && behind >= maxReplicaLag:
-			found.Add(name, fmt.Sprintf("the replica has not acknowledged any data for %v, so a failover to it would lose the claims made in that time", behind),
+		case r.lag >= maxReplicaLag:
+			found.Add(name, fmt.Sprintf("the replica has not acknowledged any data for %v, so a failover to it would lose the claims made in that time", r.lag),
 				"check the replica's log and the network between the primary and the replica")
 		}
 	}

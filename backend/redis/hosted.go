@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -16,28 +15,18 @@ const (
 
 func (f *serverInfo) hostedBy(service string) bool { return strings.HasPrefix(f.info["os"], service) }
 
-// elastiCacheFindings replaces the advice to enable the append-only file, which the service lacks.
-func elastiCacheFindings(f serverInfo) []core.Finding {
-	var found remote.Findings
-	switch {
-	case f.info["role"] != "master": // the finding for the primary covers its replicas
-	case f.number("connected_slaves") == 0:
-		found.Severe("appendonly", "ElastiCache has no append-only file and this primary has no replica, so a node failure loses all jobs and claims",
-			"add a replica and enable Multi-AZ")
-	default:
-		found.Add("appendonly", "ElastiCache has no append-only file, so jobs and claims are lost if the primary and its replicas fail together",
-			"enable Multi-AZ, use confirm=replicas:1 in the URL, and run belfry backup regularly")
-	}
-	return found
-}
-
-// appendOnlyRemedy explains how to enable the append-only file. Hosted servers rarely allow CONFIG.
+// appendOnlyRemedy explains how to enable the append-only file. Hosted servers rarely allow CONFIG,
+// and ElastiCache has no such file.
 func (f *serverInfo) appendOnlyRemedy() string {
-	remedy := configRemedy("appendonly", "yes")
-	if slices.Contains(f.unavailable, "CONFIG GET") {
-		return "enable AOF persistence in the service's settings, or " + remedy
+	switch {
+	case f.hostedBy(elastiCache) && f.isReplicated():
+		return "enable Multi-AZ, and run belfry backup regularly"
+	case f.hostedBy(elastiCache):
+		return "add a replica and enable Multi-AZ"
+	case slices.Contains(f.unavailable, "CONFIG GET"):
+		return "enable AOF persistence in the service's settings, or " + configRemedy("appendonly", "yes")
 	}
-	return remedy
+	return "run \"redis-cli config set appendonly yes\" on the server, and put \"appendonly yes\" in its redis.conf"
 }
 
 // identifiesProcess reports whether a run_id changes when the server restarts. A proxy may report

@@ -138,7 +138,7 @@ func copyKeys(t *testing.T, from, to *proctest.Redis, pattern string) {
 
 func TestClusterNodeNeedsClusterURL(t *testing.T) {
 	for _, text := range []string{"redis_mode:cluster", "server_mode:cluster"} {
-		f := serverInfo{info: parseInfo(text)}
+		f := serverInfo{info: parseInfo(text + "\naof_enabled:1")}
 		if err := new(Store).checkServer(f); err == nil || !strings.Contains(err.Error(), "redis+cluster://") {
 			t.Errorf("%s with a single server's URL: %v", text, err)
 		}
@@ -154,9 +154,10 @@ func TestHostedServersWithoutAOF(t *testing.T) {
 		severe               bool
 	}{
 		{"Amazon ElastiCache", "0", "add a replica", true},
-		{"Amazon ElastiCache", "1", "confirm=replicas:1", false},
+		{"Amazon ElastiCache", "1", "Multi-AZ", false},
 		{"Amazon MemoryDB", "0", "", false},
-		{"Linux", "1", "the service's settings", true},
+		{"Linux", "0", "the service's settings", true},
+		{"Linux", "1", "the service's settings", false},
 	} {
 		info := map[string]string{"os": tc.os, "role": "master", "aof_enabled": "0", "connected_slaves": tc.replicas}
 		f, found := findingFor(serverFindings(serverInfo{info: info, unavailable: []string{"CONFIG GET"}}), "appendonly")

@@ -23,8 +23,7 @@ const metaTag = -1
 // A partition is a group of shards that share an epoch and an incident set, and that one script
 // call can update. A single server has one partition. In a cluster, each shard is a partition.
 type layout struct {
-	prefix  string
-	confirm bool // writes wait for replicas
+	prefix string
 
 	// cluster selects the Redis Cluster layout, with one partition per shard. In a cluster, a
 	// script call can only touch keys with the same hash tag.

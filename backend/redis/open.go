@@ -1,7 +1,7 @@
 // Package redis stores belfry's records in Redis 6.2 or newer, or in a compatible server.
 //
-// It supports a single primary, Redis Sentinel and Redis Cluster, with or without persistence. All
-// data can be inspected with redis-cli. See docs/operations/redis.md for the guarantees of each
+// It supports a single primary, Redis Sentinel and Redis Cluster, and all data can be inspected
+// with redis-cli. See docs/operations/redis.md for the guarantees of each
 // configuration, and DESIGN.md in this directory for the key layout.
 package redis
 
@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,7 +16,6 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/backend"
-	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -78,6 +76,8 @@ func Open(ctx context.Context, rawURL string) (*Store, error) {
 // New returns an error that explains how to fix the problem in these cases:
 //   - The server's eviction policy is unsafe or unknown.
 //   - The server is a replica.
+//   - The server has neither an append-only file nor a replica.
+//   - The server has replicas, and the user may not run WAIT.
 //   - The server's persistence settings do not provide the required durability.
 //   - The server does not report its "run_id", which is needed to detect restarts.
 //   - The server is sharded, but the store was created on a server that is not.
@@ -90,7 +90,7 @@ func New(ctx context.Context, settings Settings) (*Store, error) {
 	settings.Sentinel = settings.Sentinel.clone()
 	s := &Store{
 		settings: settings, scripts: newApplyScripts(), rangesScript: goredis.NewScript(rangesText), pageScript: goredis.NewScript(pageText), scanSessionsScript: goredis.NewScript(scanSessionsText), rereadSessionsScript: goredis.NewScript(rereadSessionsText),
-		layout:       layout{prefix: settings.Prefix, confirm: settings.Confirm.Replicas > 0, cluster: len(settings.Cluster) > 0},
+		layout:       layout{prefix: settings.Prefix, cluster: len(settings.Cluster) > 0},
 		topologyLock: make(chan struct{}, 1), checked: map[string]bool{}, groups: newGroupState(),
 	}
 	s.lifetime, s.endLifetime = context.WithCancel(context.WithoutCancel(ctx))
@@ -161,63 +161,4 @@ func (s *Store) begin() error {
 	}
 	s.calls.Add(1)
 	return nil
-}
-
-// Adopt tells the store to accept its current data as valid, for example after the data was rolled
-// back. Adopt starts a new epoch (a generation of the store's data) and returns the new epoch's ID.
-//
-// Another client switches to the new epoch automatically if its own epoch is one of the following:
-//   - the epoch that was recorded in Redis before Adopt was called
-//   - the epoch that this Store was using before Adopt was called
-//
-// A client that switches gets [core.ErrEpoch] from one call. Its later calls work normally.
-//
-// If Adopt fails, call it again. The failed attempt may have updated only some shards of a Redis
-// Cluster, or may have reached fewer replicas than [Confirm] requires.
-func (s *Store) Adopt(ctx context.Context) (string, error) {
-	s.mu.Lock()
-	known := slices.Clone(s.known.byPartition)
-	s.mu.Unlock()
-	epoch := table.NewEpoch()
-	adopted, err := read(ctx, s, func(ctx context.Context, r *readPipeline) ([]epochState, error) {
-		return s.adopt(ctx, r, epoch, known)
-	})
-	if err != nil {
-		return "", fmt.Errorf("adopt: %w", err)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.known.byPartition, s.epochCheck.failing = adopted, false
-	s.known.updateName()
-	return epoch, nil
-}
-
-// adopt writes the new epoch to every partition. It is safe to repeat.
-func (s *Store) adopt(ctx context.Context, r *readPipeline, epoch string, known []epochState) ([]epochState, error) {
-	cmds := make([]*goredis.Cmd, len(known))
-	for partition, k := range known {
-		cmds[partition] = r.of(ctx, s.layout.tagOf(partition)).Eval(ctx, adoptScript, []string{s.layout.epoch(partition)}, epoch, k.id)
-	}
-	waits := r.addWaits(ctx)
-	if err := r.exec(ctx); err != nil {
-		return nil, err
-	}
-	for _, wait := range waits {
-		if err := s.checkConfirmed(wait); err != nil {
-			return nil, err
-		}
-	}
-	adopted := make([]epochState, len(known))
-	for partition, cmd := range cmds {
-		reply, err := cmd.StringSlice()
-		if err != nil {
-			return nil, err
-		}
-		n, err := parseCommit(reply)
-		if err != nil {
-			return nil, err
-		}
-		adopted[partition] = epochState{id: epoch, commit: n}
-	}
-	return adopted, nil
 }

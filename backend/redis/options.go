@@ -73,7 +73,7 @@ func (s *Settings) clientOptions() *goredis.Options {
 	if o.WriteTimeout <= 0 {
 		o.WriteTimeout = s.Timeout
 	}
-	o.ReadTimeout += s.Confirm.Within
+	o.ReadTimeout += s.Confirm.Within + ackTimeout
 	if o.PipelinePoolSize == 0 {
 		o.PipelinePoolSize = -1 // without this, there could be twice as many connections as pool_size
 	}

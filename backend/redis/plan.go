@@ -118,9 +118,6 @@ func (l layout) planFor(p *plan, ops []core.Op, positions []int, partition int, 
 	p.args[0], p.args[1] = known.id, known.commit
 	p.args[2], p.args[3] = first, l.feed()
 	p.args[4], p.args[5], p.args[7] = len(sections), greatest, ""
-	if l.confirm && to != purposeRead {
-		p.args[7] = "1"
-	}
 	p.args[8], p.args[9], p.args[10] = on.runID, known.runIDFor(on), ""
 	if to == purposeSmallWrite {
 		p.args[10] = "1"
@@ -130,6 +127,10 @@ func (l layout) planFor(p *plan, ops []core.Op, positions []int, partition int, 
 	p.buf.finish()
 	return p
 }
+
+// alwaysWrite makes the script write even if all operations conflict, so that a following WAIT also
+// covers the records that the conflicts return.
+func (p *plan) alwaysWrite() { p.args[7] = "1" }
 
 // declare adds the keys that a section's operations touch besides the state hash and the due indexes.
 // Redis requires every key of a script in KEYS. A plain state change needs none of these keys.

@@ -5,6 +5,7 @@ import (
 	_ "embed" // for the scripts
 	"errors"
 	"fmt"
+	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
@@ -19,35 +20,64 @@ var reportScript string
 //go:embed scripts/rollback.lua
 var rollbackScript string
 
-// A rollbackError reports that the store has lost data. The client is rejected until the store is
+// A rollbackError reports that a partition has lost data. The client is rejected until the store is
 // adopted.
 type rollbackError struct {
-	partition int
-	known     string // the client's epoch
-	problem   string
+	partition    int
+	known, found epochState // by the client, and in the partition
+	problem      string
 }
 
 func (e *rollbackError) Error() string { return core.ErrEpoch.Error() + ": " + e.problem }
 func (*rollbackError) Unwrap() error   { return core.ErrEpoch }
 
-// reportRollbacks records the rollbacks among failed in the store. It ignores errors, because the
-// client's next request is refused and reported again.
-func (s *Store) reportRollbacks(ctx context.Context, failed []failure) {
+// handleRollbacks reports the rollbacks among failed to the other clients, and adopts the store if a
+// failover or a crash has caused them. It ignores errors, because the client's next request is
+// refused and handled again.
+func (s *Store) handleRollbacks(ctx context.Context, failed []failure) {
 	var found []*rollbackError
+	var lastUsed int64
+	restored := false
+	servers := map[*nodePool]serverInfo{}
 	for _, f := range failed {
-		if e, ok := errors.AsType[*rollbackError](f.err); ok {
-			found = append(found, e)
+		e, ok := errors.AsType[*rollbackError](f.err)
+		if !ok {
+			continue
 		}
+		if _, read := servers[f.node]; !read {
+			info, err := run(ctx, s, func(ctx context.Context) (serverInfo, error) {
+				return readServerInfo(ctx, f.node.clientFor(ctx), []string{"appendfsync"})
+			})
+			if err != nil {
+				return
+			}
+			servers[f.node] = info
+		}
+		found = append(found, e)
+		lastUsed = max(lastUsed, e.known.contact.serverTime)
+		restored = restored || !e.accidental(servers[f.node], time.Now())
 	}
 	if len(found) == 0 {
 		return
 	}
-	_, _ = read(ctx, s, func(ctx context.Context, r *readPipeline) (struct{}, error) {
+	if restored && !s.groups.isPod.Load() {
+		lastUsed = 0 // the pods may have been stopped for the restore, long after this client's last request
+	}
+	if err := s.report(ctx, found, lastUsed, restored); err == nil && !restored {
+		s.resume(ctx, found[0].problem)
+	}
+}
+
+// report records rollbacks in the store. lastUsed is in microseconds.
+func (s *Store) report(ctx context.Context, found []*rollbackError, lastUsed int64, restored bool) error {
+	_, err := read(ctx, s, func(ctx context.Context, r *readPipeline) (struct{}, error) {
 		for _, e := range found {
-			r.of(ctx, s.layout.tagOf(e.partition)).Eval(ctx, reportScript, []string{s.layout.epoch(e.partition)}, e.known, e.problem)
+			r.of(ctx, s.layout.tagOf(e.partition)).Eval(ctx, reportScript, []string{s.layout.epoch(e.partition)},
+				e.known.id, e.problem, time.UnixMicro(lastUsed).UnixMilli(), restored, core.RollbackReportTTL.Milliseconds())
 		}
 		return struct{}{}, r.exec(ctx)
 	})
+	return err
 }
 
 // Rollback implements [core.RollbackReporter].

@@ -20,12 +20,13 @@ type call struct {
 	known     epochState // epoch state sent to the script
 	plan      *plan
 	purpose   purpose
-	confirm   bool // the call writes something that must reach the replicas, if any are required
+	confirm   bool // the call writes something that must reach the replicas
 	guard     *sendGuard
 
 	reply     reply
 	err       error
 	sent      bool // the write may have been applied even if err is not nil
+	durable   bool // no failover to an in-sync replica can lose the commit number of the reply
 	abandoned bool // the caller stopped waiting, and the command may still be in flight
 }
 
@@ -62,7 +63,7 @@ func (s *Store) newCalls(v *view, b *batch, round []int) []*call {
 			}
 			calls = append(calls, &call{
 				node: node, partition: partition, known: known, purpose: to,
-				confirm: len(ops) > 0 || b.needsInit && s.confirmsFirstEpoch(),
+				confirm: len(ops) > 0 || b.needsInit && !s.settings.accepts("replicas"),
 				plan:    s.layout.planFor(s.reusedPlan(), b.Ops, ops, partition, to, known, node.server, first),
 			})
 		}
@@ -74,7 +75,7 @@ func (s *Store) newCalls(v *view, b *batch, round []int) []*call {
 // contacts the nodes concurrently.
 func (s *Store) send(ctx context.Context, v *view, calls []*call) {
 	if len(v.nodes) == 1 {
-		s.sendTo(ctx, v.nodes[0], calls)
+		s.sendTo(ctx, v, calls)
 		return
 	}
 	var wg sync.WaitGroup
@@ -86,16 +87,16 @@ func (s *Store) send(ctx context.Context, v *view, calls []*call) {
 			}
 		}
 		if len(theirs) > 0 {
-			wg.Go(func() { s.sendTo(ctx, n, theirs) })
+			wg.Go(func() { s.sendTo(ctx, v, theirs) })
 		}
 	}
 	wg.Wait()
 }
 
-// sendTo sends calls to one node. Calls that fail with NOSCRIPT are sent again, together with the
+// sendTo sends calls to their common node. Calls that fail with NOSCRIPT are sent again, together with the
 // script's source.
-func (s *Store) sendTo(ctx context.Context, n *nodePool, calls []*call) {
-	s.sendAs(ctx, n, calls, false)
+func (s *Store) sendTo(ctx context.Context, v *view, calls []*call) {
+	s.sendAs(ctx, v, calls, false)
 	for {
 		var unknown []*call
 		for _, c := range calls {
@@ -106,17 +107,22 @@ func (s *Store) sendTo(ctx context.Context, n *nodePool, calls []*call) {
 		if len(unknown) == 0 {
 			return
 		}
-		s.sendAs(ctx, n, unknown, true)
+		s.sendAs(ctx, v, unknown, true)
 	}
 }
 
 // sendAs sends calls in one pipeline using EVALSHA. If withSource is true, the first call of each
 // script uses EVAL instead, which also caches the script on the node.
-func (s *Store) sendAs(ctx context.Context, n *nodePool, calls []*call, withSource bool) { //nolint:revive // the flag only selects EVAL or EVALSHA
+func (s *Store) sendAs(ctx context.Context, v *view, calls []*call, withSource bool) { //nolint:revive // the flag only selects EVAL or EVALSHA
+	n := calls[0].node
+	replication := s.newReplication(ctx, v, n, slices.ContainsFunc(calls, func(c *call) bool { return c.confirm }))
 	cmds := make([]goredis.Cmder, 0, len(calls)+1)
 	var sent [numPurposes]bool
 	for _, c := range calls {
 		c.guard = new(sendGuard)
+		if replication.waits() && c.purpose != purposeRead {
+			c.plan.alwaysWrite()
+		}
 		sc := s.scripts.of(n.server, c.purpose)
 		if withSource && !sent[c.purpose] {
 			sent[c.purpose] = true
@@ -125,30 +131,47 @@ func (s *Store) sendAs(ctx context.Context, n *nodePool, calls []*call, withSour
 		}
 		cmds = append(cmds, c.command(ctx, "evalsha", sc.sha))
 	}
-	var wait *goredis.Cmd
-	if slices.ContainsFunc(calls, func(c *call) bool { return c.confirm }) {
-		wait = s.waitCommand(ctx)
-	}
-	if wait != nil {
-		cmds = append(cmds, wait)
-	}
-	err := s.pipeTo(ctx, n, cmds)
-	for i, c := range calls {
-		if c.abandoned = err != nil; c.abandoned {
+	if err := s.pipeTo(ctx, n, replication.appendTo(cmds)); err != nil {
+		for _, c := range calls {
+			c.abandoned = true
 			c.fail(err)
-			continue
 		}
-		v, err := cmds[i].(*goredis.Cmd).Result() //nolint:forcetypeassert // call.command returns a *goredis.Cmd
-		if err != nil {
-			c.fail(s.explainError(ctx, err))
-			continue
+		return
+	}
+	for i, c := range calls {
+		s.readReply(ctx, c, cmds[i].(*goredis.Cmd)) //nolint:forcetypeassert // call.command returns a *goredis.Cmd
+	}
+	s.confirmCalls(ctx, replication, calls)
+}
+
+// readReply records the result of the call's command.
+func (s *Store) readReply(ctx context.Context, c *call, cmd *goredis.Cmd) {
+	v, err := cmd.Result()
+	if err != nil {
+		c.fail(s.explainError(ctx, err))
+		return
+	}
+	c.reply, c.err = parseReply(v)
+	c.reply.epoch.runID = c.node.server.runID
+	c.sent = true
+}
+
+// confirmCalls waits until the replicas have the writes of calls. A read-only or refused call writes
+// nothing, so WAIT does not cover what it has read.
+func (s *Store) confirmCalls(ctx context.Context, r *replication, calls []*call) {
+	r.review()
+	wrote := func(c *call) bool { return c.err == nil && c.confirm && !c.reply.refused }
+	var confirmed bool
+	var err error
+	if slices.ContainsFunc(calls, wrote) {
+		confirmed, err = r.await(ctx)
+	}
+	unreplicated := s.settings.Confirm.Replicas == 0 && r.node.replicas.none()
+	for _, c := range calls {
+		c.durable = unreplicated
+		if wrote(c) {
+			c.durable, c.err = confirmed, err
 		}
-		c.reply, c.err = parseReply(v)
-		c.reply.epoch.runID = n.server.runID
-		if c.err == nil && c.needsConfirmation() {
-			c.err = s.checkConfirmed(wait)
-		}
-		c.sent = true
 	}
 }
 

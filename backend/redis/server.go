@@ -23,6 +23,7 @@ type nodePool struct {
 	direct   *directClient   // sends a write whenever it is free
 	addr     string
 	server   server
+	replicas replicaSet
 }
 
 // A server identifies the Redis process at the other end of a connection.
@@ -100,7 +101,7 @@ const sessionPoolSize = 8
 
 // clientFor returns the client that must send a request with the given context.
 func (n *nodePool) clientFor(ctx context.Context) *goredis.Client {
-	if ctx.Value(sessionRequestKey{}) != nil {
+	if isSessionRequest(ctx) {
 		return n.sessions
 	}
 	return n.client

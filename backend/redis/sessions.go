@@ -40,6 +40,8 @@ func sessionRequest(ctx context.Context) context.Context {
 	return context.WithValue(ctx, sessionRequestKey{}, true)
 }
 
+func isSessionRequest(ctx context.Context) bool { return ctx.Value(sessionRequestKey{}) != nil }
+
 // Apply implements [core.Records].
 func (s sessionRecords) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
 	return s.Store.Apply(sessionRequest(ctx), ops)

@@ -46,9 +46,9 @@ type Settings struct {
 
 	Prefix     string        // prefix of all keys and the channel; may contain letters, digits and :._-/; empty means "belfry"
 	Timeout    time.Duration // timeout for one command, from 100 ms to 1 min; 0 means 3 s
-	Durability Durability    // minimum durability that New requires; if empty, only [Store.Check] reports risks
-	Confirm    Confirm       // replicas that must acknowledge each write; the zero value means none
-	Unsafe     []string      // failed checks that New ignores: "maxmemory-policy", "role", "run_id" or "replicas"
+	Durability Durability    // persistence that New requires; if empty, an append-only file or a replica is enough
+	Confirm    Confirm       // minimum number of replicas that must acknowledge each write; the zero value means none
+	Unsafe     []string      // failed checks that New ignores: "maxmemory-policy", "role", "run_id", "appendonly" or "replicas"
 }
 
 // Durability is the minimum level of persistence that the Redis server must provide. The level
@@ -237,7 +237,9 @@ func (s *Settings) accepts(setting string) bool { return slices.Contains(s.Unsaf
 
 // refusable returns the names of the checks that make New fail unless they are listed in
 // Settings.Unsafe.
-func refusable() []string { return []string{"maxmemory-policy", "role", "run_id", "replicas"} }
+func refusable() []string {
+	return []string{"maxmemory-policy", "role", "run_id", "appendonly", "replicas"}
+}
 
 // nodeOptions returns the go-redis options for the server at addr.
 func (s *Settings) nodeOptions(addr string) *goredis.Options {

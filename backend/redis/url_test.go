@@ -19,7 +19,7 @@ func TestParseURL(t *testing.T) {
 	if o.Addr != "example.org:7000" || o.DB != 3 || o.Username != "pod" || o.Password != "se:cret" || o.TLSConfig == nil || o.PoolSize != 7 {
 		t.Errorf("options are %+v", o)
 	}
-	if s.readAttempts() != 6 || o.PipelinePoolSize != -1 || o.MaxRetries != -1 || o.ReadTimeout != 500*time.Millisecond || o.DialTimeout != 2*time.Second || !o.ContextTimeoutEnabled {
+	if s.readAttempts() != 6 || o.PipelinePoolSize != -1 || o.MaxRetries != -1 || o.ReadTimeout != 500*time.Millisecond+ackTimeout || o.DialTimeout != 2*time.Second || !o.ContextTimeoutEnabled {
 		t.Errorf("the contract's options are %+v", o)
 	}
 	if s.Prefix != "a:b" || s.Durability != DurabilityAOF || !s.accepts("role") || !s.accepts("run_id") || s.accepts("maxmemory-policy") {
@@ -64,7 +64,7 @@ func TestOptionsOfTheClient(t *testing.T) {
 	o := s.clientOptions()
 	got := fmt.Sprint(o.Protocol, o.ClientName, o.DialTimeout, o.ReadTimeout, o.WriteTimeout, o.PoolFIFO, o.PoolSize, o.PoolTimeout, o.MinIdleConns, o.MaxIdleConns, o.MaxActiveConns,
 		o.MaxConcurrentDials, o.PipelinePoolSize, o.PipelineReadBufferSize, o.PipelineWriteBufferSize, o.ConnMaxIdleTime, o.ConnMaxLifetime, o.ConnMaxLifetimeJitter, o.DB)
-	if want := fmt.Sprint(2, "bells", time.Second, 5*time.Second, 4*time.Second, true, 3, 6*time.Second, 1, 2, 9, 2, 4, 1000, 2000, 7*time.Second, 8*time.Second, time.Second, 5); got != want {
+	if want := fmt.Sprint(2, "bells", time.Second, 5*time.Second+ackTimeout, 4*time.Second, true, 3, 6*time.Second, 1, 2, 9, 2, 4, 1000, 2000, 7*time.Second, 8*time.Second, time.Second, 5); got != want {
 		t.Errorf("options are %s, want %s", got, want)
 	}
 	if s.readAttempts() != 1 || s.retryDelay(1) != 8*time.Millisecond || s.retryDelay(2) != 16*time.Millisecond || s.retryDelay(3) != 20*time.Millisecond {

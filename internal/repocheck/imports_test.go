@@ -48,6 +48,7 @@ func rules() []rule {
 		promlib   = "github.com/prometheus/client_golang"
 		expiry    = "internal/credexpiry"
 		explain   = "internal/explain"
+		epochid   = "internal/base/epochid"
 		fsync     = "internal/base/fsync"
 		health    = "internal/health"
 		why       = "internal/why"
@@ -72,7 +73,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, causal, "core/internal/cron", "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, secretref, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -86,6 +87,7 @@ func rules() []rule {
 		{dir: notifykey},
 		{dir: "internal/base/prunetext"},
 		{dir: causal},
+		{dir: epochid},
 		{dir: readonly},
 		{dir: shutdown},
 		{dir: verified},
@@ -101,7 +103,7 @@ func rules() []rule {
 		{dir: remote, own: []string{"core", table}},
 		{dir: storeurl, own: []string{"core", textfile}},
 		{dir: "backend/memory", own: []string{"core", table}, tests: []string{watchgap}},
-		{dir: "backend/redis", own: []string{"core", "backend", expiry, readonly, remote, storeurl, table, textfile, topic, watchgap}, external: []string{goRedis}},
+		{dir: "backend/redis", own: []string{"core", "backend", epochid, expiry, readonly, remote, storeurl, table, textfile, topic, watchgap}, external: []string{goRedis}},
 		{
 			dir: "backend/etcd", own: []string{"core", "backend", causal, expiry, pack, readonly, remote, storeurl, table, textfile, topic, watchgap},
 			external: []string{etcd, zap, "google.golang.org/grpc"},
@@ -163,6 +165,7 @@ func rules() []rule {
 		{dir: "internal/base/spelling"},
 		{dir: secretref},
 		{dir: "internal/base/localport"},
+		{dir: "internal/base/scratch"},
 
 		// Programs.
 		{

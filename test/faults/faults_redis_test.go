@@ -41,10 +41,9 @@ func (g *redisBackend) mustRun(command string) {
 // sentinelFaults returns a fault in which Sentinel promotes the replica but cannot demote the old
 // primary. This happens when only the sentinels lose their connection to the primary.
 func sentinelFaults() []fault {
-	adopt := []string{"--on-rollback", "adopt"}
 	return []fault{{
-		name: "old primary keeps serving", description: "Sentinel promotes the replica. The old primary is not demoted and keeps accepting requests.", realBinary: true, sessionsExpire: true, losesWrites: true,
-		duration: 3 * time.Second, pods: [][]string{adopt, adopt, adopt, adopt},
+		name: "old primary keeps serving", description: "Sentinel promotes the replica. The old primary is not demoted and keeps accepting requests.", realBinary: true, sessionsExpire: true,
+		duration: 3 * time.Second, pods: fourPods(),
 		setup: func(s *testEnv) {
 			s.sentinels = proctest.StartSentinels(s.t, 1, "--appendonly", "yes", "--repl-diskless-sync-delay", "0")
 			s.server = s.sentinels.Primary

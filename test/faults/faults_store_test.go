@@ -114,13 +114,12 @@ func lostResponseFaults() []fault {
 
 // failoverFaults returns faults that promote a Redis replica that has missed the latest writes.
 func failoverFaults() []fault {
-	adopt := []string{"--on-rollback", "adopt"}
 	f := fault{
-		sessionsExpire: true, duration: 4 * time.Second, pods: [][]string{adopt, adopt, adopt, adopt}, setup: (*testEnv).replicate,
+		sessionsExpire: true, duration: 4 * time.Second, pods: fourPods(), setup: (*testEnv).replicate,
 		inject: func(s *testEnv) { s.failOver(func() {}, func() {}) },
 	}
 	known, forgotten := f, f
-	known.name, known.description = "failover, pods survive", "Replication is blocked. After 2 s the primary is killed and a replica is promoted. The pods adopt the replica's state."
+	known.name, known.description = "failover, pods survive", "Replication is blocked until the pods work without the replicas. The primary is then killed, and a replica is promoted."
 	known.losesWrites = true
 	known.check = func(s *testEnv, r *result) {
 		if r.twice > 0 {
@@ -161,7 +160,7 @@ func (s *testEnv) replicate() {
 	}
 }
 
-// failOver blocks replication, lets the pods run for two seconds, kills the primary and promotes a
+// failOver blocks replication, lets the pods run without it, kills the primary and promotes a
 // replica. It calls with just before the kill, and calls then after the promotion.
 func (s *testEnv) failOver(with, then func()) {
 	s.t.Helper()

@@ -29,7 +29,7 @@ func setUp(name string) []string {
 	const redis = `"$REDIS" --appendonly yes`
 	switch name {
 	case "README.md":
-		return []string{redis, `"$ETCD" --data-dir etcd`}
+		return []string{`"$REDIS"`, `"$ETCD" --data-dir etcd`}
 	case "docs/start/tutorial.md":
 		return nil
 	case "docs/start/install.md": // the package's service

@@ -32,11 +32,11 @@ func startStore(t *testing.T, c *config) *store {
 	var s *store
 	switch c.backend {
 	case "redis":
-		r := proctest.StartRedis(t)
-		s = redisStore(r.URL(""), r)
+		r := proctest.StartRedis(t, "--appendonly", "no")
+		s = redisStore(r.URL("unsafe=appendonly"), r)
 	case "redis-cluster":
-		cluster := proctest.StartCluster(t, "--cluster-node-timeout", "15000")
-		s = redisStore(cluster.URL(""), cluster.Primaries...)
+		cluster := proctest.StartCluster(t, "--cluster-node-timeout", "15000", "--appendonly", "no")
+		s = redisStore(cluster.URL("unsafe=appendonly"), cluster.Primaries...)
 	case "etcd":
 		s = startEtcd(t)
 	case "raft":

@@ -19,12 +19,12 @@ func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "adopt",
 		Usage: "resume scheduling on all pods after the store was emptied or restored from a backup",
-		Description: `Pods stop claiming runs when they detect that the store has lost committed writes, for example after
-a restore from a backup. This command accepts the store's current data and starts a new epoch. All
-pods resume within seconds, without a restart.
+		Description: `Pods stop claiming runs when they detect that the store was emptied or restored from a backup. This
+command accepts the store's current data and starts a new epoch. All pods resume within seconds,
+without a restart. After a Redis failover or crash, the pods resume without this command.
 
-Overdue fire times are recorded as skipped, because they may have run already. Use belfry job
-backfill to run them. Changes to jobs that were made after the backup are lost.
+Fire times that may have run before the rollback are recorded as skipped. Use belfry job backfill
+to run them. Changes to jobs that were made after the backup are lost.
 
 ` + repeatWarning + `
 

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/raftcmd"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/scratch"
 )
 
 // demoVoters is the number of voters in the demo's cluster. The other pods replicate the data as
@@ -74,7 +75,7 @@ func (d *demo) openStores(ctx context.Context, env *cmdutil.Env, log *slog.Logge
 		return nil
 	}
 	for range d.names {
-		store, err := env.OpenStore(ctx, d.plan.url)
+		store, err := env.OpenStore(ctx, scratch.URL(d.plan.url))
 		if err != nil {
 			return err
 		}

@@ -26,8 +26,10 @@ type Redis struct {
 	host *Host // nil if the server listens on loopback
 }
 
-// StartRedis starts a server without persistence. The args are appended to the default redis-server
-// flags, for example "--appendonly", "yes". If redis-server is not installed, the test is skipped,
+// StartRedis starts a server with an append-only file. The args are appended to the default
+// redis-server flags, for example "--appendfsync", "always".
+//
+// If redis-server is not installed, the test is skipped,
 // or fails if BELFRY_REQUIRE lists redis.
 func StartRedis(t testing.TB, args ...string) *Redis {
 	t.Helper()
@@ -76,7 +78,7 @@ func (r *Redis) start() error {
 	}
 	args := []string{
 		"--port", port, "--bind", ip, "--dir", r.Dir, "--logfile", r.logFile(),
-		"--save", "", "--appendonly", "no",
+		"--save", "", "--appendonly", "yes",
 	}
 	command := exec.Command
 	if r.host != nil {

@@ -1,0 +1,63 @@
+package redis
+
+import (
+	"testing"
+	"time"
+)
+
+func TestReplicaSet(t *testing.T) {
+	const ms = time.Millisecond
+	type wait struct {
+		at           time.Duration
+		asked, acked int
+		want         verdict
+	}
+	// missed returns a WAIT for two replicas in each second up to last, which only acked replicas answer.
+	missed := func(first, last time.Duration, acked int) (waits []wait) {
+		for at := first; at <= last; at += time.Second {
+			waits = append(waits, wait{at, 2, acked, verdict{ask: 2}})
+		}
+		return waits
+	}
+	confirmed := verdict{confirmed: true}
+	for name, tc := range map[string]struct {
+		inSync, online int
+		waits          []wait
+	}{
+		"no replica":    {0, 0, []wait{{0, 0, 0, confirmed}}},
+		"all in sync":   {2, 2, []wait{{0, 2, 2, confirmed}}},
+		"asked too few": {2, 2, []wait{{0, 0, 0, verdict{ask: 2}}, {10 * time.Second, 1, 1, verdict{ask: 2}}}},
+		"a replica is dropped after the grace period": {2, 1, append(missed(0, 4000*ms, 1),
+			wait{5000 * ms, 2, 1, verdict{ask: 1, store: true}}, wait{5001 * ms, 1, 1, confirmed})},
+		"a second failure gets its own grace period": {2, 0, append(missed(0, 4000*ms, 1),
+			wait{5000 * ms, 2, 0, verdict{ask: 1, store: true}}, wait{5500 * ms, 1, 0, verdict{ask: 1}})},
+		"a timely write ends the shortfall": {2, 2, append(append(missed(0, 4000*ms, 1),
+			wait{4500 * ms, 2, 2, confirmed}), missed(5000*ms, 9000*ms, 1)...)},
+		"an old shortfall does not shorten the grace period": {2, 2, append(missed(0, 4000*ms, 1), missed(time.Hour, time.Hour+4000*ms, 1)...)},
+		"a new replica is tried and counted": {1, 2, []wait{
+			{0, 1, 1, verdict{confirmed: true, ask: 2, trial: true}}, {ms, 2, 2, verdict{confirmed: true, ask: 2, store: true}},
+		}},
+		"a slow replica is tried rarely": {1, 2, []wait{
+			{0, 1, 1, verdict{confirmed: true, ask: 2, trial: true}},
+			{500 * ms, 2, 1, confirmed},
+			{4000 * ms, 1, 1, confirmed},
+			{5000 * ms, 1, 1, verdict{confirmed: true, ask: 2, trial: true}},
+		}},
+	} {
+		var r replicaSet
+		r.reviewed(tc.inSync, tc.online, epochDay)
+		for _, w := range tc.waits {
+			if got := r.judge(w.asked, w.acked, epochDay.Add(w.at)); got != w.want {
+				t.Errorf("%s: at %v, %d of %d: got %+v, want %+v", name, w.at, w.acked, w.asked, got, w.want)
+			}
+		}
+	}
+}
+
+func TestCountOnline(t *testing.T) {
+	info := parseInfo("connected_slaves:3\r\nslave0:ip=a,port=1,state=online,offset=9,lag=1\r\n" +
+		"slave1:ip=b,port=1,state=wait_bgsave,offset=0,lag=0\r\nslave2:ip=c,port=1,state=online,offset=2,lag=30\r\n")
+	if got := countOnline(info); got != 1 {
+		t.Errorf("%d replicas are online, want 1", got)
+	}
+}
