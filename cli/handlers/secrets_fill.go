@@ -70,12 +70,13 @@ func (k *runSecrets) fillBody(body json.RawMessage) json.RawMessage {
 // bodyField returns the listed field that contains a part of the body, such as "body.auth" for
 // /auth/key. It returns "body" if the list has no narrower one.
 func (k *runSecrets) bodyField(part jsontext.Pointer) string {
-	field := "body"
+	path := []string{"body"}
 	for name := range part.Tokens() {
 		if strings.Contains(name, ".") { // a user's key must not pass for a path
 			break
 		}
-		if field += "." + name; k.opens(field) {
+		path = append(path, name)
+		if field := strings.Join(path, "."); k.opens(field) {
 			return field
 		}
 	}

@@ -1,6 +1,7 @@
 package secretref
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 )
@@ -47,7 +48,7 @@ func TestOldPayloadsAreRejectedAsInputAndUpgradedWhenStored(t *testing.T) {
 			t.Errorf("%s was accepted", c.old)
 		}
 		got, _ := Upgrade(c.handler, expand(c.old))
-		if string(got) != string(expand(c.want)) {
+		if !bytes.Equal(got, expand(c.want)) {
 			t.Errorf("%s became %s, want %s", c.old, got, c.want)
 		}
 		if _, changed := Upgrade(c.handler, got); changed || Check(c.handler, got) != nil {
