@@ -271,7 +271,12 @@ func TestDashboardAsksForTheToken(t *testing.T) {
 func TestSignInLink(t *testing.T) {
 	v := newVisitor(t, web.Options{Token: "a-long-token"})
 	v.put(hourly("a", "work"))
-	v.do("follow the link", desktop(), navigate(v.base+"#token=a-long-token"), see("Sign out"))
+	// The page replaces its address without an event, for which navigate would wait.
+	follow := func(ctx context.Context, t *chromedp.Target) (chromedp.Void, error) {
+		_, err := chromedp.Navigate(v.base+"#token=a-long-token")(ctx, t)
+		return chromedp.Void{}, err
+	}
+	v.do("follow the link", desktop(), follow, signedInAs("Shared tokenSign out"))
 	if address := evaluate[string](v, "location.href"); address != v.base+"#/" {
 		t.Errorf("the address is %s", address)
 	}
