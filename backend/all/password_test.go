@@ -21,7 +21,7 @@ func parsers() backend.Openers {
 		"memory": backend.As(memory.Open),
 		"etcd":   parser(etcd.ParseURL, func(s etcd.Settings) []string { return s.Endpoints }),
 		"raft":   parser(raft.ParseURL, func(s raft.Settings) []string { return s.Hosts }),
-		"redis":  parseRedis, "rediss": parseRedis, "redis+cluster": parseRedis, "redis+sentinel": parseRedis,
+		"redis":  parseRedis, "rediss": parseRedis, "redis+cluster": parseRedis, "redis+sentinel": parseRedis, "unix": parseRedis,
 	}
 }
 

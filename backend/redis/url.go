@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -92,7 +93,8 @@ func parseURL(raw string) (Settings, error) {
 	}
 	u, err := url.Parse(one)
 	scheme, rest, _ := strings.Cut(one, "://")
-	if err != nil || scheme != "unix" && storeurl.Misplaced(rest) { // do not return err, which may quote part of the password
+	onlySocketPath := scheme == "unix" && strings.HasPrefix(rest, "/") // the path may contain "@"
+	if err != nil || !onlySocketPath && storeurl.Misplaced(rest) { // do not return err, which may quote part of the password
 		return Settings{}, &core.FieldError{
 			Field: "url", Problem: "the URL has a malformed user name, password or address",
 			Remedy: "percent-encode special characters in the password (for example, %40 for '@')",
@@ -124,6 +126,9 @@ func parseURL(raw string) (Settings, error) {
 	}
 	u.RawQuery = p.Values.Encode()
 	if s.Server, err = goredis.ParseURL(u.String()); err != nil {
+		if s.Sentinel != nil && s.Sentinel.Password != "" { // the error may quote a part of that password
+			err = errors.New("unknown parameter or invalid value; percent-encode special characters in sentinel_password (for example, %26 for '&')")
+		}
 		return Settings{}, fmt.Errorf("%w: %w", core.ErrInvalid, err)
 	}
 	if err := checkOptions(s.Server); err != nil {

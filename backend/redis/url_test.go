@@ -35,6 +35,19 @@ func TestParseURL(t *testing.T) {
 	}
 }
 
+func TestSocketURLWithPassword(t *testing.T) {
+	s, err := ParseURL("unix://pod:secret@/run/redis.sock?db=2")
+	if err != nil || s.Server.Addr != "/run/redis.sock" || s.Server.Password != "secret" {
+		t.Errorf("settings are %+v, %v", s.Server, err)
+	}
+}
+
+func TestSentinelPasswordIsNotQuoted(t *testing.T) {
+	if _, err := ParseURL("redis+sentinel://s1?master=m&sentinel_password=one&leak"); !errors.Is(err, core.ErrInvalid) || strings.Contains(err.Error(), "leak") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func TestParseURLRefuses(t *testing.T) {
 	for _, u := range []string{
 		"http://localhost", "redis://localhost?prefix=a{b}", "redis://localhost?prefix=a%00", "redis://localhost?prefix=" + strings.Repeat("x", 65),
