@@ -96,7 +96,7 @@ func rules() []rule {
 		{dir: watchgap},
 
 		// Backends.
-		{dir: "backend", own: []string{"core"}},
+		{dir: "backend", own: []string{"core", storeurl}},
 		{dir: "backend/all", own: []string{"backend", "backend/etcd", "backend/memory", "backend/raft", "backend/redis"}},
 		{dir: pack},
 		{dir: table, own: []string{"core", pack, topic, watchgap}},
