@@ -180,21 +180,23 @@ func (l *load) checkNothingLost() {
 // replaces the primary. The pods must resume by themselves, run that job and report the loss.
 func (l *load) loseWrites(primary *proctest.Redis, cutOff, promote func()) {
 	l.t.Helper()
-	due := time.Now().Add(replicaGrace + 15*time.Second).Truncate(time.Second).UTC()
-	l.put("daily", core.Cron(due.Format("5 4 15 * * *"), "UTC"))
+	const spacing = 3 * time.Second
+	var dues []time.Time // of daily jobs, so that one is due soon after the primary has died
+	for due := time.Now().Add(replicaGrace).Truncate(time.Second).UTC(); len(dues) < int(2*waitfor.Limit/spacing); due = due.Add(spacing) {
+		dues = append(dues, due)
+		l.put(due.Format("daily-150405"), core.Cron(due.Format("5 4 15 * * *"), "UTC"))
+	}
 	cutOff()
 	l.awaitProgress()
 	primary.Kill()
-	cannotHaveRun := time.Until(due) > 2*time.Second
+	due := dues[slices.IndexFunc(dues, func(due time.Time) bool { return time.Until(due) > 2*time.Second })]
 	<-time.After(time.Until(due))
 	promote()
 
 	l.awaitProgress()
-	if cannotHaveRun {
-		waitfor.Condition(l.t, "the job that was due during the outage runs", func() bool {
-			return l.holds(func() bool { return l.fires[fire{"daily", due}] == 1 })
-		})
-	}
+	waitfor.Condition(l.t, "the job that was due during the outage runs", func() bool {
+		return l.holds(func() bool { return l.fires[fire{due.Format("daily-150405"), due}] == 1 })
+	})
 	l.checkNoRepeats()
 	if f, reported := findingFor(check(l.t, open(l.t, l.url)), "rollback"); !reported || !f.Severe {
 		l.t.Errorf("the finding about the loss is %+v", f)

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -30,7 +31,7 @@ const (
 
 // A contact describes a client's latest use of a partition.
 type contact struct {
-	serverTime int64     // of the latest reply, in microseconds
+	serverTime time.Time // of the latest reply
 	at         time.Time // when that reply arrived
 
 	settled  uint64 // a commit number from at least crashWindow before that reply
@@ -40,7 +41,7 @@ type contact struct {
 
 // record notes a reply, after which commit is the highest known commit number.
 func (c *contact) record(commit uint64, serverTime int64, now time.Time) {
-	c.serverTime, c.at = serverTime, now
+	c.serverTime, c.at = time.UnixMicro(serverTime), now
 	if now.Sub(c.nextSeen) >= crashWindow {
 		c.settled, c.next, c.nextSeen = c.next, commit, now
 	}
@@ -53,27 +54,31 @@ func (e *rollbackError) accidental(f serverInfo, now time.Time) bool {
 	if !epochid.Related(e.known.id, e.found.id) || !identifiesProcess(runID) || runID == e.known.runID {
 		return false
 	}
-	// A restored server can also have a second offset, but it has started after the old one stopped.
-	// The server counts its uptime in whole seconds.
+	// A restored server can also have a second offset. However, it has received no replication stream,
+	// which only Redis 7 reports, and it has usually started after the old server stopped. The server
+	// counts its uptime in whole seconds.
+	wasReplica := f.number("second_repl_offset") > 0 && f.info["total_net_repl_input_bytes"] != "0"
 	uptime := time.Duration(f.number("uptime_in_seconds")-1) * time.Second
-	promoted := f.number("second_repl_offset") > 0 && uptime >= now.Sub(e.known.contact.at)
+	promoted := wasReplica && uptime >= now.Sub(e.known.contact.at)
 	crashed := f.hasAOF() && f.config["appendfsync"] != "always" && e.found.commit >= e.known.contact.settled
 	return promoted || crashed
 }
 
 // resume adopts the store after an accidental loss, once the other pods have had time to report it.
 // It does nothing if one of them has found a restore, or has already adopted the store.
-func (s *Store) resume(ctx context.Context, problem string) {
+//
+// lastUsed is when this client last used the lost data. It counts only if no pod has lost a write.
+func (s *Store) resume(ctx context.Context, problem string, lastUsed time.Time) {
 	for ctx.Err() == nil && !readonly.Is(ctx) {
 		reported, err := s.reportedLoss(ctx)
-		if err != nil || reported.restored || reported.until.IsZero() {
+		if err != nil || reported.restored || !reported.pending {
 			return
 		}
 		if reported.age < reportPeriod {
 			wait(ctx, reportPeriod-reported.age)
 			continue
 		}
-		if epoch, err := s.adopt(ctx, reported.until, problem); err == nil {
+		if epoch, err := s.adopt(ctx, cmp.Or(reported.until, lastUsed), problem); err == nil {
 			backend.Logger(s.lifetime).WarnContext(ctx, "a Redis failover or crash has lost writes; resuming with the remaining data",
 				slog.String("rollback", problem), slog.String("epoch", epoch))
 		}
@@ -81,11 +86,11 @@ func (s *Store) resume(ctx context.Context, problem string) {
 	}
 }
 
-// A loss combines the recent reports of a rollback that has not been adopted. It is zero if there
-// are none.
+// A loss combines the recent reports of a rollback that has not been adopted.
 type loss struct {
+	pending  bool          // there is a report
 	age      time.Duration // of the first report
-	until    time.Time     // when a client last used the lost data; zero if unknown
+	until    time.Time     // when a pod last used the lost data; zero if unknown
 	restored bool          // a client has found the store emptied or restored
 }
 
@@ -102,6 +107,7 @@ func (s *Store) reportedLoss(ctx context.Context) (loss, error) {
 		if _, err := fmt.Sscan(f.value, &first, &latest, &used, &restored); err != nil || f.now.Sub(time.UnixMilli(latest)) > core.RollbackReportTTL {
 			continue
 		}
+		all.pending = true
 		all.age = max(all.age, f.now.Sub(time.UnixMilli(first)))
 		all.restored = all.restored || restored
 		if until := time.UnixMilli(used); used > 0 && until.After(all.until) {

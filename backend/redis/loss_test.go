@@ -28,6 +28,7 @@ func TestAccidentalRollback(t *testing.T) {
 		{"the replica has another store", promoted, "", epochState{id: "F", commit: 200}, false},
 		{"the same process lost data", strings.Replace(promoted, "new", "old", 1), "", epochState{id: "E", commit: 95}, false},
 		{"a server that never was a replica", "run_id:new\nsecond_repl_offset:-1\nuptime_in_seconds:600", "", epochState{id: "E", commit: 95}, false},
+		{"a backup was started beside the old server", promoted + "\ntotal_net_repl_input_bytes:0", "", epochState{id: "E", commit: 5}, false},
 		{"a crash lost unsynced writes", restarted, "everysec", epochState{id: "E", commit: 95}, true},
 		{"an older file was restored", restarted, "everysec", epochState{id: "E", commit: 89}, false},
 		{"a server that syncs every write was restored", restarted, "always", epochState{id: "E", commit: 95}, false},
@@ -98,13 +99,30 @@ func TestRestoreReportPreventsResuming(t *testing.T) {
 	before := apply(t, s)
 	found := []*rollbackError{{known: s.knownEpoch(0), problem: "lost"}}
 	for _, restored := range []bool{true, false} {
-		if err := s.report(t.Context(), found, before.Now.UnixMicro(), restored); err != nil {
+		if err := s.report(t.Context(), found, before.Now, restored); err != nil {
 			t.Fatal(err)
 		}
 	}
-	s.resume(t.Context(), "lost")
+	s.resume(t.Context(), "lost", before.Now)
 	if after := apply(t, s); after.Epoch != before.Epoch {
 		t.Errorf("the store was adopted as %s", after.Epoch)
+	}
+}
+
+// The last request of a client that is not a pod does not show when the pods were stopped.
+func TestOnlyPodsBoundAManualAdoption(t *testing.T) {
+	t.Parallel()
+	s := open(t, proctest.StartRedis(t).URL(""))
+	for _, isPod := range []bool{false, true} {
+		s.groups.isPod.Store(isPod)
+		before := apply(t, s)
+		if err := s.report(t.Context(), []*rollbackError{{known: s.knownEpoch(0), problem: "lost"}}, before.Now, false); err != nil {
+			t.Fatal(err)
+		}
+		epoch, err := s.Adopt(t.Context())
+		if _, bounded := epochid.LostUntil(before.Epoch, epoch); err != nil || bounded != isPod {
+			t.Errorf("after a report with isPod %v, the epoch is %q: %v", isPod, epoch, err)
+		}
 	}
 }
 
@@ -119,7 +137,7 @@ func TestAdoptingTheSameLossTwice(t *testing.T) {
 		}
 	}
 	apply(t, first, create("a", epochDay, "one"))
-	if err := first.report(t.Context(), []*rollbackError{{known: first.knownEpoch(0), problem: "again"}}, 0, true); err != nil {
+	if err := first.report(t.Context(), []*rollbackError{{known: first.knownEpoch(0), problem: "again"}}, time.Time{}, true); err != nil {
 		t.Fatal(err)
 	}
 	if problem, err := second.Rollback(t.Context()); problem != "again" || err != nil {

@@ -33,7 +33,7 @@ type replicaSet struct {
 	reviewedAt time.Time // when both numbers were read
 	trialAfter time.Time // when the other online replicas may be tried again
 	shortfall  shortfall
-	cannotWait bool // the server does not let this client run WAIT
+	deniedAt   time.Time // when the server last refused to run WAIT for this client
 }
 
 // A shortfall is a period in which fewer replicas than required have acknowledged each write.
@@ -47,17 +47,17 @@ type shortfall struct {
 func (r *replicaSet) required(now time.Time) (count int, review bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.cannotWait {
+	if r.cannotWait(now) {
 		return 0, false
 	}
 	return r.inSync, now.Sub(r.reviewedAt) >= reviewInterval
 }
 
 // none reports whether the server has no replica that a write waits for or could wait for.
-func (r *replicaSet) none() bool {
+func (r *replicaSet) none(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.cannotWait || r.inSync == 0 && r.online == 0
+	return r.cannotWait(now) || r.inSync == 0 && r.online == 0
 }
 
 // reviewed records the result of a read of the server's replicas.
@@ -74,11 +74,19 @@ func (r *replicaSet) stored(inSync int) {
 	r.inSync = inSync
 }
 
-// waitDenied turns the waiting off.
-func (r *replicaSet) waitDenied() {
+// waitDenied turns the waiting off for a while, after which the permission may have been granted.
+func (r *replicaSet) waitDenied(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cannotWait = true
+	r.deniedAt = now
+}
+
+func (r *replicaSet) cannotWait(now time.Time) bool { return now.Sub(r.deniedAt) < trialInterval }
+
+// A waitResult is the result of a WAIT.
+type waitResult struct {
+	asked, acked int
+	hurried      bool // the caller's deadline left less than half of ackTimeout
 }
 
 // A verdict says what a write must do after a WAIT.
@@ -89,14 +97,17 @@ type verdict struct {
 	trial     bool // ask includes replicas that are not in sync yet
 }
 
-// judge takes the result of a WAIT for asked replicas, of which acked have acknowledged the write.
-func (r *replicaSet) judge(asked, acked int, now time.Time) verdict {
+// judge takes the result of a write's latest WAIT.
+func (r *replicaSet) judge(a waitResult, now time.Time) verdict {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	acked := a.acked
 	switch {
-	case r.cannotWait:
+	case r.cannotWait(now):
 		return verdict{confirmed: true}
-	case acked < r.inSync && acked >= asked: // the number has grown since the write was sent
+	case acked < r.inSync && acked >= a.asked: // the number has grown since the write was sent
+		return verdict{ask: r.inSync}
+	case acked < r.inSync && a.hurried && r.online >= r.inSync: // the replicas may be healthy
 		return verdict{ask: r.inSync}
 	case acked < r.inSync:
 		return r.judgeShortfall(acked, now)
@@ -115,11 +126,11 @@ func (r *replicaSet) judge(asked, acked int, now time.Time) verdict {
 // judgeShortfall gives up on the replicas that have missed every write for the grace period.
 func (r *replicaSet) judgeShortfall(acked int, now time.Time) verdict {
 	s := &r.shortfall
-	if now.Sub(s.last) > shortfallGap {
+	if now.Sub(s.last) > shortfallGap || s.most >= r.inSync { // another client may have dropped a replica
 		*s = shortfall{first: now}
 	}
 	s.last, s.most = now, max(s.most, acked)
-	if now.Sub(s.first) < replicaGrace || s.most >= r.inSync {
+	if now.Sub(s.first) < replicaGrace {
 		return verdict{ask: r.inSync}
 	}
 	remaining := s.most

@@ -47,9 +47,50 @@ func TestReplicaSet(t *testing.T) {
 		var r replicaSet
 		r.reviewed(tc.inSync, tc.online, epochDay)
 		for _, w := range tc.waits {
-			if got := r.judge(w.asked, w.acked, epochDay.Add(w.at)); got != w.want {
+			if got := r.judge(waitResult{asked: w.asked, acked: w.acked}, epochDay.Add(w.at)); got != w.want {
 				t.Errorf("%s: at %v, %d of %d: got %+v, want %+v", name, w.at, w.acked, w.asked, got, w.want)
 			}
+		}
+	}
+}
+
+// secondsUntilDrop returns how long the same result must repeat until r lowers its number, or -1.
+func secondsUntilDrop(r *replicaSet, result waitResult, from time.Time) int {
+	for second := range 20 {
+		if r.judge(result, from.Add(time.Duration(second)*time.Second)).store {
+			return second
+		}
+	}
+	return -1
+}
+
+func TestLastReplicaFailsWhileAnotherClientDropsTheFirst(t *testing.T) {
+	var r replicaSet
+	r.reviewed(2, 1, epochDay)
+	r.judge(waitResult{asked: 2, acked: 1}, epochDay)
+	r.stored(1)
+	if got := secondsUntilDrop(&r, waitResult{asked: 1}, epochDay.Add(time.Second)); got != 5 {
+		t.Errorf("the replica was dropped after %d s, want 5", got)
+	}
+}
+
+func TestShortDeadlinesDropOnlyAnAbsentReplica(t *testing.T) {
+	for online, want := range []int{5, -1} {
+		var r replicaSet
+		r.reviewed(1, online, epochDay)
+		if got := secondsUntilDrop(&r, waitResult{asked: 1, hurried: true}, epochDay); got != want {
+			t.Errorf("with %d online, the replica was dropped after %d s, want %d", online, got, want)
+		}
+	}
+}
+
+func TestDeniedWaitIsTriedAgain(t *testing.T) {
+	var r replicaSet
+	r.reviewed(1, 1, epochDay)
+	r.waitDenied(epochDay)
+	for after, want := range map[time.Duration]int{time.Second: 0, time.Minute: 1} {
+		if got, _ := r.required(epochDay.Add(after)); got != want {
+			t.Errorf("after %v, a write waits for %d replicas, want %d", after, got, want)
 		}
 	}
 }

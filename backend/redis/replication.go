@@ -24,10 +24,10 @@ type replication struct {
 	store *Store
 	node  *nodePool
 	key   string // the epoch hash that has the node's replicasField; "" if there is no replica to wait for
-	asked int    // the number of in-sync replicas that the pipeline waits for
 
-	minimum, inSync *goredis.Cmd // WAIT for [Confirm], and for the in-sync replicas; nil if there are none
-	stored, info    *goredis.Cmd // the review of the server's replicas; nil if none is due
+	minimum      *goredis.Cmd // WAIT for [Confirm]; nil if it requires no replica
+	inSync       inSyncWait
+	stored, info *goredis.Cmd // the review of the server's replicas; nil if none is due
 }
 
 // newReplication returns the replication for a pipeline to n, which must own a partition.
@@ -39,12 +39,13 @@ func (s *Store) newReplication(ctx context.Context, v *view, n *nodePool, writes
 	if s.settings.accepts("replicas") {
 		return r
 	}
-	count, review := n.replicas.required(time.Now())
-	if count > 0 || review || !n.replicas.none() {
+	now := time.Now()
+	count, review := n.replicas.required(now)
+	if count > 0 || review || !n.replicas.none(now) {
 		r.key = s.layout.epoch(s.firstPartitionOf(v, n))
 	}
 	if writes && count > 0 {
-		r.asked, r.inSync = count, waitCommand(ctx, count)
+		r.inSync = newInSyncWait(ctx, count)
 	}
 	if review {
 		r.stored, r.info = goredis.NewCmd(ctx, "hmget", r.key, replicasField), goredis.NewCmd(ctx, "info", "replication")
@@ -61,22 +62,29 @@ func (s *Store) firstPartitionOf(v *view, n *nodePool) int {
 	return partition
 }
 
-// waitCommand returns a WAIT for count in-sync replicas. It ends well before ctx does, because only
-// its reply shows that a replica has fallen behind.
-func waitCommand(ctx context.Context, count int) *goredis.Cmd {
+// An inSyncWait is a WAIT for the in-sync replicas. It is zero if there are none.
+type inSyncWait struct {
+	cmd     *goredis.Cmd
+	asked   int
+	timeout time.Duration
+}
+
+// newInSyncWait returns a WAIT for count replicas. It ends well before ctx does, because only its
+// reply shows that a replica has fallen behind.
+func newInSyncWait(ctx context.Context, count int) inSyncWait {
 	timeout := ackTimeout
 	if deadline, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, time.Until(deadline)/3)
+		timeout = max(min(timeout, time.Until(deadline)/2), time.Millisecond) // 0 would wait forever
 	}
-	return goredis.NewCmd(ctx, "wait", count, max(timeout.Milliseconds(), 1)) // 0 would wait forever
+	return inSyncWait{cmd: goredis.NewCmd(ctx, "wait", count, timeout.Milliseconds()), asked: count, timeout: timeout}
 }
 
 // waits reports whether the pipeline has a WAIT.
-func (r *replication) waits() bool { return r.minimum != nil || r.inSync != nil }
+func (r *replication) waits() bool { return r.minimum != nil || r.inSync.cmd != nil }
 
 // appendTo appends the commands that must end the pipeline.
 func (r *replication) appendTo(cmds []goredis.Cmder) []goredis.Cmder {
-	for _, cmd := range []*goredis.Cmd{r.minimum, r.inSync, r.stored, r.info} {
+	for _, cmd := range []*goredis.Cmd{r.minimum, r.inSync.cmd, r.stored, r.info} {
 		if cmd != nil {
 			cmds = append(cmds, cmd)
 		}
@@ -124,18 +132,17 @@ func (r *replication) await(ctx context.Context) (confirmed bool, err error) {
 
 // awaitInSync follows the verdicts of the node's replica set. An error can follow the confirmation.
 func (r *replication) awaitInSync(ctx context.Context) (confirmed bool, err error) {
-	asked, wait := r.asked, r.inSync
+	wait := r.inSync
 	for {
-		acked, err := r.acknowledged(wait)
+		acked, err := r.acknowledged(wait.cmd)
 		if err != nil {
 			return confirmed, err
 		}
-		next := r.node.replicas.judge(asked, acked, time.Now())
+		next := r.node.replicas.judge(waitResult{asked: wait.asked, acked: acked, hurried: wait.timeout < ackTimeout/2}, time.Now())
 		confirmed = confirmed || next.confirmed
 		if !next.store && !next.trial && (confirmed || isSessionRequest(ctx)) {
 			return confirmed, nil
 		}
-		asked = next.ask
 		if wait, err = r.waitAgain(ctx, next); err != nil {
 			return confirmed, err
 		}
@@ -150,26 +157,26 @@ func (r *replication) acknowledged(wait *goredis.Cmd) (int, error) {
 	}
 	acked, err := wait.Int()
 	if waitUnavailable(err) {
-		r.node.replicas.waitDenied()
+		r.node.replicas.waitDenied(time.Now())
 		return 0, nil
 	}
 	return acked, err
 }
 
 // waitAgain makes another write, and waits for the replicas that the verdict asks for.
-func (r *replication) waitAgain(ctx context.Context, next verdict) (wait *goredis.Cmd, err error) {
+func (r *replication) waitAgain(ctx context.Context, next verdict) (inSyncWait, error) {
 	count := ""
 	if next.store {
 		count = strconv.Itoa(next.ask)
 	}
 	write := goredis.NewCmd(ctx, "eval", replicasScript, 1, r.key, r.node.server.runID, count)
-	wait = waitCommand(ctx, next.ask)
-	if err := r.store.pipeTo(ctx, r.node, []goredis.Cmder{write, wait}); err != nil {
-		return nil, err
+	wait := newInSyncWait(ctx, next.ask)
+	if err := r.store.pipeTo(ctx, r.node, []goredis.Cmder{write, wait.cmd}); err != nil {
+		return inSyncWait{}, err
 	}
 	inSync, err := write.Int()
 	if err != nil {
-		return nil, err
+		return inSyncWait{}, err
 	}
 	r.node.replicas.stored(inSync)
 	return wait, nil

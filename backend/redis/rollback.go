@@ -36,7 +36,7 @@ func (*rollbackError) Unwrap() error   { return core.ErrEpoch }
 // refused and handled again.
 func (s *Store) handleRollbacks(ctx context.Context, failed []failure) {
 	var found []*rollbackError
-	var lastUsed int64
+	var lastUsed time.Time
 	restored := false
 	servers := map[*nodePool]serverInfo{}
 	for _, f := range failed {
@@ -54,26 +54,30 @@ func (s *Store) handleRollbacks(ctx context.Context, failed []failure) {
 			servers[f.node] = info
 		}
 		found = append(found, e)
-		lastUsed = max(lastUsed, e.known.contact.serverTime)
+		if used := e.known.contact.serverTime; used.After(lastUsed) {
+			lastUsed = used
+		}
 		restored = restored || !e.accidental(servers[f.node], time.Now())
 	}
 	if len(found) == 0 {
 		return
 	}
-	if restored && !s.groups.isPod.Load() {
-		lastUsed = 0 // the pods may have been stopped for the restore, long after this client's last request
-	}
 	if err := s.report(ctx, found, lastUsed, restored); err == nil && !restored {
-		s.resume(ctx, found[0].problem)
+		s.resume(ctx, found[0].problem, lastUsed)
 	}
 }
 
-// report records rollbacks in the store. lastUsed is in microseconds.
-func (s *Store) report(ctx context.Context, found []*rollbackError, lastUsed int64, restored bool) error {
+// report records rollbacks in the store. Only a pod reports when it last used the lost data, because
+// the pods may have been stopped for a restore long after another client's last request.
+func (s *Store) report(ctx context.Context, found []*rollbackError, lastUsed time.Time, restored bool) error {
+	var used int64
+	if s.groups.isPod.Load() && !lastUsed.IsZero() {
+		used = lastUsed.UnixMilli()
+	}
 	_, err := read(ctx, s, func(ctx context.Context, r *readPipeline) (struct{}, error) {
 		for _, e := range found {
 			r.of(ctx, s.layout.tagOf(e.partition)).Eval(ctx, reportScript, []string{s.layout.epoch(e.partition)},
-				e.known.id, e.problem, time.UnixMicro(lastUsed).UnixMilli(), restored, core.RollbackReportTTL.Milliseconds())
+				e.known.id, e.problem, used, restored, core.RollbackReportTTL.Milliseconds())
 		}
 		return struct{}{}, r.exec(ctx)
 	})

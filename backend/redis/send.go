@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
@@ -166,7 +167,7 @@ func (s *Store) confirmCalls(ctx context.Context, r *replication, calls []*call)
 	if slices.ContainsFunc(calls, wrote) {
 		confirmed, err = r.await(ctx)
 	}
-	unreplicated := s.settings.Confirm.Replicas == 0 && r.node.replicas.none()
+	unreplicated := s.settings.Confirm.Replicas == 0 && r.node.replicas.none(time.Now())
 	for _, c := range calls {
 		c.durable = unreplicated
 		if wrote(c) {

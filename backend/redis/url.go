@@ -94,7 +94,7 @@ func parseURL(raw string) (Settings, error) {
 	u, err := url.Parse(one)
 	scheme, rest, _ := strings.Cut(one, "://")
 	onlySocketPath := scheme == "unix" && strings.HasPrefix(rest, "/") // the path may contain "@"
-	if err != nil || !onlySocketPath && storeurl.Misplaced(rest) { // do not return err, which may quote part of the password
+	if err != nil || !onlySocketPath && storeurl.Misplaced(rest) {     // do not return err, which may quote part of the password
 		return Settings{}, &core.FieldError{
 			Field: "url", Problem: "the URL has a malformed user name, password or address",
 			Remedy: "percent-encode special characters in the password (for example, %40 for '@')",

@@ -1,11 +1,11 @@
 -- Records that a client was refused after a rollback, unless its epoch has been adopted since.
 --
 -- The field 'loss' combines the recent reports of all clients. It has the times of the first and the
--- latest report, the latest time at which a client used the lost data or 0, and 1 if any client has
+-- latest report, the latest time at which a pod used the lost data or 0, and 1 if any client has
 -- found the store emptied or restored. All times are in milliseconds.
 --
 -- KEYS  1 epoch
--- ARGV  1 the epoch the client knows, 2 a description of the rollback, 3 when the client last used the
+-- ARGV  1 the epoch the client knows, 2 a description of the rollback, 3 when this pod last used the
 --       lost data or 0, 4 1 if the store was emptied or restored or 0, 5 the maximum age of a report
 
 if redis.call('HEXISTS', KEYS[1], 'adopted:' .. ARGV[1]) == 1 then return 0 end

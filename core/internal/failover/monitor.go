@@ -153,6 +153,9 @@ func (m *Monitor) Note(id Identity, now clock.Reading) {
 		return
 	}
 
+	if old.Epoch != id.Epoch && old.Epoch != m.refused.Epoch {
+		m.refused = step.Refusal{} // a later rollback can bring back records of that epoch
+	}
 	if old.Server != id.Server {
 		m.pauseClaims(now)
 		m.config.Client.Clock.ResetSamples()
