@@ -78,7 +78,9 @@ func (s *Store) resume(ctx context.Context, problem string, lastUsed time.Time) 
 			wait(ctx, reportPeriod-reported.age)
 			continue
 		}
-		if epoch, err := s.adopt(ctx, cmp.Or(reported.until, lastUsed), problem); err == nil {
+		until := cmp.Or(reported.until, lastUsed)
+		alert := fmt.Sprintf("a failover or crash has lost the writes from just before %s (%s)", until.UTC().Format(time.RFC3339), problem)
+		if epoch, err := s.adopt(ctx, until, alert); err == nil {
 			backend.Logger(s.lifetime).WarnContext(ctx, "a Redis failover or crash has lost writes; resuming with the remaining data",
 				slog.String("rollback", problem), slog.String("epoch", epoch))
 		}
@@ -125,14 +127,13 @@ func (s *Store) lossFindings(ctx context.Context) ([]core.Finding, error) {
 	}
 	text, problem, _ := strings.Cut(fields[0].value, " ")
 	seconds, _ := strconv.ParseInt(text, 10, 64) // 0 if the field is missing
-	at := time.Unix(seconds, 0).UTC()
-	if fields[0].now.Sub(at) > alertPeriod {
+	if fields[0].now.Sub(time.Unix(seconds, 0)) > alertPeriod {
 		return nil, nil
 	}
 	return []core.Finding{{
 		Severe: true, Setting: "rollback",
-		Problem: fmt.Sprintf("a failover or crash has lost writes (%s), and the pods resumed with the remaining data at %s", problem, at.Format(time.RFC3339)),
-		Remedy:  "repeat the tasks, job changes and token revocations from just before that time, and review the skipped fire times",
+		Problem: problem + ", and the pods have resumed with the remaining data",
+		Remedy:  "repeat the tasks, job changes and token revocations from that time, and review the skipped fire times",
 	}}, nil
 }
 

@@ -17,6 +17,7 @@ const (
 	ReasonJoinWindow                     // a join dropped a success that was too old for its time window
 	ReasonJoinOverflow                   // a join dropped a success because too many were waiting
 	ReasonNotSuccess                     // a join ignored an upstream run that did not succeed
+	ReasonRolledBack                     // the store may have lost the claim in a rollback
 )
 
 // A Reason is the parsed form of [core.Outcome.Reason], which the engine stores as English text.
@@ -34,8 +35,11 @@ func UpstreamReason(upstream core.Trigger) string { return upstreamPrefix + upst
 // ReasonOf parses the reason of an outcome. For a downstream run, the format is "after JOB@TIME",
 // which is followed by ": TEXT" if the run was skipped.
 func ReasonOf(o *core.Outcome) Reason {
-	if o.Reason == "too old to run" {
+	switch o.Reason {
+	case "too old to run":
 		return Reason{Kind: ReasonTooOld, Text: o.Reason}
+	case "adopted after the store was rolled back":
+		return Reason{Kind: ReasonRolledBack, Text: o.Reason}
 	}
 	rest, hasPrefix := strings.CutPrefix(o.Reason, upstreamPrefix)
 	run, text, _ := strings.Cut(rest, ": ")

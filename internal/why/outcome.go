@@ -93,6 +93,8 @@ func (f *Facts) explainMisfire(e *Explanation) {
 		e.add("misfire", "found at %s, %v after it was due; a delay over %v is a misfire, and the misfire policy (%s) skipped it", explain.UTC(o.Ended), explain.Round(late), after, m.Mode)
 	case explain.ReasonOf(o).Kind == explain.ReasonTooOld:
 		e.add("misfire", "found at %s, %v after it was due, which is too old to run under the misfire policy (%s)", explain.UTC(o.Ended), explain.Round(late), m.Mode)
+	case explain.ReasonOf(o).Kind == explain.ReasonRolledBack:
+		e.add("skipped", "at %s, because the store was rolled back; the fire time may already have run, so check before you backfill it", explain.UTC(o.Ended))
 	case o.OnRequest() && late >= 0:
 		e.add("skipped", "at %s, while the run was waiting: %s", explain.UTC(o.Ended), o.Reason)
 	case o.OnRequest():

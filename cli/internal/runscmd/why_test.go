@@ -277,3 +277,27 @@ func sleepFor(ctx context.Context, d time.Duration) error {
 	cmdutil.Sleep(ctx, d)
 	return ctx.Err()
 }
+
+func TestWhyAfterRollback(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		store := memory.New()
+		client, err := core.New(store, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := client.Put(t.Context(), core.Job{ID: "j", Handler: "work", Schedule: core.Every(time.Minute)}); err != nil {
+			t.Fatal(err)
+		}
+		begin := time.Now().UTC()
+		time.Sleep(90 * time.Second)
+		if _, err := store.Adopt(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		_, stop := clitest.StartPod(t, store, "p", func(context.Context, core.Run) error { return nil })
+		defer stop()
+		time.Sleep(5 * time.Second)
+		if text := chainText(whyOf(t, client, "j", begin.Add(time.Minute))); !strings.Contains(text, "may already have run") {
+			t.Errorf("the explanation is\n%s", text)
+		}
+	})
+}
