@@ -331,8 +331,7 @@ func TestRevocationEndsStreams(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Token: "shared"})
 		header := b.as("ci", core.RoleViewer, core.Grant{})
-		cookie := b.send("PUT", "/api/v1/session", `{"token": "`+strings.TrimPrefix(header[1], "Bearer ")+`"}`).Result().Cookies()
-		browser := []string{"Cookie", cookie[len(cookie)-1].Name + "=" + cookie[len(cookie)-1].Value}
+		browser := b.signIn(strings.TrimPrefix(header[1], "Bearer "))
 		ended := make(chan time.Time)
 		for _, h := range [][]string{header, browser} {
 			go func() { b.send("GET", "/api/v1/events", "", h...); ended <- time.Now() }()

@@ -20,31 +20,29 @@ func TestAuthentication(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Token: "write-token", ReadToken: "read-token"})
 		b.put(hourly("a", "work"))
-		cookie := func(token string) string {
-			w := b.send("PUT", "/api/v1/session", `{"token": "`+token+`"}`)
-			set := w.Result().Cookies()
-			if w.Code != http.StatusNoContent || len(set) != 1 || strings.Contains(set[0].Value, token) || !set[0].HttpOnly || set[0].SameSite != http.SameSiteStrictMode {
-				t.Fatalf("sign in: %d %v", w.Code, set)
-			}
-			return set[0].Name + "=" + set[0].Value
+		forged := func(text string) []string {
+			return []string{"Cookie", cookieName("key") + "=" + encryptCookie("key", text), sessionKeyHeader, "key"}
 		}
-		reader := cookie("read-token")
+		bearer := func(token string) []string { return []string{"Authorization", "Bearer " + token} }
+		tomorrow := time.Now().Add(24 * time.Hour).Unix()
 		for _, c := range []struct {
-			name, header, value string
-			read, change        int
+			name         string
+			headers      []string
+			read, change int
 		}{
-			{"nobody", "X", "", 401, 401},
-			{"a wrong token", "Authorization", "Bearer x", 401, 401},
-			{"no token at all", "Authorization", "Bearer ", 401, 401},
-			{"a reader", "Authorization", "Bearer read-token", 200, 403},
-			{"a writer", "Authorization", "Bearer write-token", 200, 202},
-			{"a reader's browser", "Cookie", reader, 200, 403},
-			{"a writer's browser", "Cookie", cookie("write-token"), 200, 202},
-			{"a forged cookie", "Cookie", strings.Replace(reader, ".", "0.", 1), 401, 401},
-			{"a cookie of last year", "Cookie", cookieName("write-token") + "=" + signCookie("write-token", "900000000-x"), 401, 401},
-			{"the token as a cookie", "Cookie", cookieName("read-token") + "=read-token", 401, 401},
+			{"nobody", nil, 401, 401},
+			{"a wrong token", bearer("x"), 401, 401},
+			{"no token at all", bearer(""), 401, 401},
+			{"a reader", bearer("read-token"), 200, 403},
+			{"a writer", bearer("write-token"), 200, 202},
+			{"a reader's browser", b.signIn("read-token"), 200, 403},
+			{"a writer's browser", b.signIn("write-token"), 200, 202},
+			{"a forged cookie", forged(signExpiry("guess", tomorrow)), 401, 401},
+			{"an extended cookie", forged(strings.Replace(signExpiry("read-token", tomorrow), ".", "0.", 1)), 401, 401},
+			{"a cookie of last year", forged(signExpiry("write-token", 900000000)), 401, 401},
+			{"the token as a cookie", forged("read-token"), 401, 401},
 		} {
-			read, change := b.send("GET", "/api/v1/jobs", "", c.header, c.value), b.send("POST", "/api/v1/jobs/a/runs", "", c.header, c.value)
+			read, change := b.send("GET", "/api/v1/jobs", "", c.headers...), b.send("POST", "/api/v1/jobs/a/runs", "", c.headers...)
 			if read.Code != c.read || change.Code != c.change {
 				t.Errorf("%s: read status %d, write status %d; want %d, %d", c.name, read.Code, change.Code, c.read, c.change)
 			}

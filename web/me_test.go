@@ -34,11 +34,6 @@ func TestMeNamesTheClient(t *testing.T) {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}
-		signIn := func(b *fixture, token string) []string {
-			cookies := b.send("PUT", "/api/v1/session", `{"token": "`+token+`"}`).Header().Values("Set-Cookie")
-			cookie, _, _ := strings.Cut(cookies[len(cookies)-1], ";")
-			return []string{"Cookie", cookie}
-		}
 		check(`"" none admin 1`, newFixture(t, Options{}), "Authorization", "Bearer ignored")
 		check(`"" none viewer 0`, newFixture(t, Options{ReadOnly: true}))
 		check(`"ann" proxy viewer 0`, newFixture(t, Options{User: func(*http.Request) (string, bool) { return "ann", false }}))
@@ -46,9 +41,9 @@ func TestMeNamesTheClient(t *testing.T) {
 		tokens := newFixture(t, Options{Token: "shared"})
 		named := tokens.as("ci", core.RoleOperator, core.Grant{})
 		check(`"" bearer admin 1`, tokens, "Authorization", "Bearer shared")
-		check(`"" cookie admin 1`, tokens, signIn(tokens, "shared")...)
+		check(`"" cookie admin 1`, tokens, tokens.signIn("shared")...)
 		check(`"ci" bearer operator 1`, tokens, named...)
-		check(`"ci" cookie operator 1`, tokens, signIn(tokens, strings.TrimPrefix(named[1], "Bearer "))...)
+		check(`"ci" cookie operator 1`, tokens, tokens.signIn(strings.TrimPrefix(named[1], "Bearer "))...)
 
 		proxied := newFixture(t, Options{Identity: func(*http.Request) (string, []string) { return "bob", nil }})
 		_, err := proxied.s.CreateToken(t.Context(), core.Token{Name: "team", Role: core.RoleEditor, Users: []string{"bob"}})

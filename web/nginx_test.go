@@ -129,13 +129,14 @@ func TestRelease_DocumentedNginxConfiguration(t *testing.T) {
 	const job = `{"schedule": "manual", "handler": "work"}`
 	n := startNginx(t, []string{"belfry.example.com"})
 	n.expect(t, 401, "GET /api/v1/jobs", "")
-	cookie := n.expect(t, 204, "PUT /api/v1/session", `{"token": "`+proxyToken+`"}`).Cookies()[0]
+	signedIn := n.expect(t, 204, "PUT /api/v1/session", `{"token": "`+proxyToken+`"}`)
+	cookie, key := signedIn.Cookies()[0], sessionKeyHeader+": "+signedIn.Header.Get(sessionKeyHeader)
 	if !cookie.Secure {
 		t.Error("the session cookie is not Secure")
 	}
 	session := "Cookie: " + cookie.Name + "=" + cookie.Value
-	n.expect(t, 403, "PUT /api/v1/jobs/a", job, session, "Origin: https://other.example.com")
-	n.expect(t, 201, "PUT /api/v1/jobs/large", job+strings.Repeat(" ", 3<<19), session)
+	n.expect(t, 403, "PUT /api/v1/jobs/a", job, session, key, "Origin: https://other.example.com")
+	n.expect(t, 201, "PUT /api/v1/jobs/large", job+strings.Repeat(" ", 3<<19), session, key)
 	n.expect(t, 304, "GET /app.js", "", "If-None-Match: "+n.expect(t, 200, "GET /app.js", "").Header.Get("ETag"))
 
 	t.Run("bearer", func(t *testing.T) {
@@ -145,9 +146,9 @@ func TestRelease_DocumentedNginxConfiguration(t *testing.T) {
 		}
 	})
 	t.Run("stream", func(t *testing.T) {
-		stream := n.expect(t, 200, "GET /api/v1/jobs", "", session, "Accept: text/event-stream")
+		stream := n.expect(t, 200, "GET /api/v1/jobs", "", session, key, "Accept: text/event-stream")
 		stream.await(t, "event: state")
-		n.expect(t, 201, "PUT /api/v1/jobs/streamed", job, session)
+		n.expect(t, 201, "PUT /api/v1/jobs/streamed", job, session, key)
 		stream.await(t, "streamed")
 	})
 	for kind, bodies := range map[string][2]string{
@@ -156,14 +157,14 @@ func TestRelease_DocumentedNginxConfiguration(t *testing.T) {
 	} {
 		t.Run("ETags of "+kind, func(t *testing.T) {
 			path := " /api/v1/" + kind + "/x"
-			n.expect(t, 201, "PUT"+path, bodies[0], session)
-			tag := n.expect(t, 200, "GET"+path, "", session).Header.Get("ETag")
+			n.expect(t, 201, "PUT"+path, bodies[0], session, key)
+			tag := n.expect(t, 200, "GET"+path, "", session, key).Header.Get("ETag")
 			if !strings.HasPrefix(tag, "W/") {
 				t.Fatalf("nginx did not weaken the ETag %s", tag)
 			}
-			next := n.expect(t, 200, "PUT"+path, bodies[1], session, "If-Match: "+tag).Header.Get("ETag")
-			n.expect(t, 412, "DELETE"+path, "", session, "If-Match: "+tag)
-			n.expect(t, 204, "DELETE"+path, "", session, "If-Match: "+strings.TrimSuffix(next, `"`)+`-gzip"`)
+			next := n.expect(t, 200, "PUT"+path, bodies[1], session, key, "If-Match: "+tag).Header.Get("ETag")
+			n.expect(t, 412, "DELETE"+path, "", session, key, "If-Match: "+tag)
+			n.expect(t, 204, "DELETE"+path, "", session, key, "If-Match: "+strings.TrimSuffix(next, `"`)+`-gzip"`)
 		})
 	}
 }

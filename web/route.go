@@ -111,7 +111,7 @@ func routeTable() []route {
 		{method: get, path: "/schedules/preview", operation: operation.ReadJobs, handle: (*request).preview, out: previewResponse{}, query: []string{"text", "zone", "id", "from", "days_off"}, summary: "Describe a schedule and list its next fire times"},
 		{method: get, path: "/events", operation: operation.ReadCluster, summary: "Stream cluster events as server-sent events", out: eventResponse{}},
 		{method: get, path: "/me", operation: operation.ReadUser, handle: (*request).me, out: meResponse{}, summary: "Get the client's name, and the changes that its roles and scopes permit"},
-		{method: put, path: "/session", handle: (*request).login, in: signIn{}, summary: "Sign in by exchanging a token for a session cookie", public: true},
+		{method: put, path: "/session", handle: (*request).login, in: signIn{}, summary: "Sign in by exchanging a token for a session cookie and a Belfry-Session-Key header; later requests need both", public: true},
 		{method: del, path: "/session", handle: (*request).logout, summary: "Sign out by clearing the session cookie", public: true},
 		{method: get, path: "/openapi.json", operation: operation.ReadOpenAPI, handle: (*request).openapi, summary: "Get this OpenAPI document"},
 	}, archiveRoutes()...)

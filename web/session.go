@@ -2,10 +2,13 @@ package web
 
 import (
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"net/http"
@@ -51,52 +54,86 @@ func secretsEqual(given, want string) bool {
 	return want != "" && subtle.ConstantTimeCompare(a[:], b[:]) == 1
 }
 
-// Browsers authenticate with a cookie, because EventSource cannot send an Authorization header. The
-// cookie holds an expiry time, a random value and an HMAC keyed with the token. Any pod with the
-// same token can verify it without storing sessions.
+// A browser's session has two parts, and needs no state on the servers. Browsers send a host's
+// cookies to all of its ports, including those of other accounts, so the cookie is encrypted with a
+// random session key. The dashboard keeps that key in localStorage, which is separate for each
+// port, and sends it in sessionKeyHeader.
+//
+// For a shared token, the plaintext is an expiry time and an HMAC keyed with the token. For a named
+// token it is the token, because the servers know only its hash and so have no key for an HMAC.
+const sessionKeyHeader = "Belfry-Session-Key"
 
-// signCookie returns text followed by its HMAC, for use as a cookie value.
-func signCookie(token, text string) string {
+// signExpiry returns a Unix time followed by its HMAC.
+func signExpiry(token string, until int64) string {
+	text := strconv.FormatInt(until, 10)
 	mac := hmac.New(sha256.New, []byte(token))
-	mac.Write([]byte("belfry session " + text))
+	mac.Write([]byte("belfry session expiry " + text))
 	return text + "." + hex.EncodeToString(mac.Sum(nil))
 }
 
-// cookieName derives the cookie's name from the token. Browsers send a host's cookies to all of its
-// ports, so servers with different tokens need different names.
-func cookieName(token string) string {
-	sum := sha256.Sum256([]byte("belfry cookie " + token))
-	return "belfry-" + hex.EncodeToString(sum[:4])
+// cookieName derives the cookie's name from the session key, so that signing in on one port does not
+// replace the cookie of another.
+func cookieName(key string) string {
+	sum := sha256.Sum256([]byte("belfry cookie " + key))
+	return "belfry-session-" + hex.EncodeToString(sum[:4])
 }
 
-// namedCookie holds the secret of a named token. The servers know only its hash, so they have no key
-// for an HMAC.
-const namedCookie = "belfry-token"
+func cookieCipher(key string) cipher.AEAD {
+	sum := sha256.Sum256([]byte("belfry session key " + key))
+	block, err := aes.NewCipher(sum[:])
+	if err != nil {
+		panic(err) // unreachable: the key has a valid size
+	}
+	aead, err := cipher.NewGCMWithRandomNonce(block)
+	if err != nil {
+		panic(err) // unreachable: the cipher is AES
+	}
+	return aead
+}
+
+func encryptCookie(key, text string) string {
+	return base64.RawURLEncoding.EncodeToString(cookieCipher(key).Seal(nil, nil, []byte(text), nil))
+}
+
+// decryptCookie returns the plaintext of the request's session cookie. It returns "" unless the
+// request has both the cookie and its key.
+func decryptCookie(r *http.Request) string {
+	key := r.Header.Get(sessionKeyHeader)
+	c, err := r.Cookie(cookieName(key))
+	if err != nil {
+		return ""
+	}
+	encrypted, err := base64.RawURLEncoding.DecodeString(c.Value)
+	if err != nil {
+		return ""
+	}
+	text, err := cookieCipher(key).Open(nil, nil, encrypted, nil)
+	if err != nil {
+		return ""
+	}
+	return string(text)
+}
 
 func (a *api) byCookie(ctx context.Context, r *http.Request) (user, error) {
+	text := decryptCookie(r)
+	if strings.HasPrefix(text, core.TokenPrefix) {
+		return a.byToken(ctx, text)
+	}
+	end, _, _ := strings.Cut(text, ".")
+	until, err := strconv.ParseInt(end, 10, 64)
+	if err != nil || time.Now().Unix() >= until {
+		return user{}, errNoToken
+	}
 	for _, token := range []string{a.opts.Token, a.opts.ReadToken} {
-		if token == "" {
-			continue
-		}
-		c, err := r.Cookie(cookieName(token))
-		if err != nil {
-			continue
-		}
-		text, _, _ := strings.Cut(c.Value, ".")
-		end, _, _ := strings.Cut(text, "-")
-		until, err := strconv.ParseInt(end, 10, 64)
-		if err == nil && secretsEqual(c.Value, signCookie(token, text)) && time.Now().Unix() < until {
+		if token != "" && secretsEqual(text, signExpiry(token, until)) {
 			return a.byToken(ctx, token)
 		}
-	}
-	if c, err := r.Cookie(namedCookie); err == nil && strings.HasPrefix(c.Value, core.TokenPrefix) {
-		return a.byToken(ctx, c.Value)
 	}
 	return user{}, errNoToken
 }
 
-// login exchanges a token for a session cookie. The cookie has no explicit path, so browsers scope
-// it to the API under any prefix.
+// login exchanges a token for a session cookie and its key, and clears the previous session's cookie.
+// The cookie has no explicit path, so browsers scope it to the API under any prefix.
 func (q *request) login() (any, error) {
 	var in signIn
 	if err := q.decode(&in); err != nil {
@@ -106,36 +143,37 @@ func (q *request) login() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if u.revocable {
-		q.clearSharedCookies()
-		q.setCookie(namedCookie, in.Token, int(sessionLife.Seconds()))
-		return nil, nil //nolint:nilnil // a nil response means 204 No Content
+	text := in.Token
+	if !u.revocable {
+		text = signExpiry(in.Token, time.Now().Add(sessionLife).Unix())
 	}
-	text := strconv.FormatInt(time.Now().Add(sessionLife).Unix(), 10) + "-" + rand.Text()
-	q.setCookie(cookieName(in.Token), signCookie(in.Token, text), int(sessionLife.Seconds()))
+	clearCookie(q.w, q.Request, cookieName(q.Header.Get(sessionKeyHeader)))
+	key := rand.Text()
+	setCookie(q.w, q.Request, cookieName(key), encryptCookie(key, text), int(sessionLife.Seconds()))
+	q.w.Header().Set(sessionKeyHeader, key)
 	return nil, nil //nolint:nilnil // a nil response means 204 No Content
 }
 
-// logout clears the session cookies.
+// logout clears the session cookie.
 func (q *request) logout() (any, error) {
-	q.clearSharedCookies()
-	if _, err := q.Cookie(namedCookie); err == nil {
-		q.setCookie(namedCookie, "", -1)
-	}
+	clearCookie(q.w, q.Request, cookieName(q.Header.Get(sessionKeyHeader)))
 	return nil, nil //nolint:nilnil // a nil response means 204 No Content
 }
 
-func (q *request) clearSharedCookies() {
-	for _, token := range []string{q.api.opts.Token, q.api.opts.ReadToken} {
-		if token != "" {
-			q.setCookie(cookieName(token), "", -1)
-		}
+// plainTokenCookie is the cookie in which release 0.6.0 kept a named token unencrypted. The server
+// clears it from every browser that sends it.
+const plainTokenCookie = "belfry-token"
+
+// clearCookie makes the browser delete a cookie, if the request has it.
+func clearCookie(w http.ResponseWriter, r *http.Request, name string) {
+	if _, err := r.Cookie(name); err == nil {
+		setCookie(w, r, name, "", -1)
 	}
 }
 
-func (q *request) setCookie(name, value string, seconds int) {
-	http.SetCookie(q.w, &http.Cookie{ //nolint:gosec // a browser would not send a Secure cookie over plain HTTP
+func setCookie(w http.ResponseWriter, r *http.Request, name, value string, seconds int) {
+	http.SetCookie(w, &http.Cookie{ //nolint:gosec // a browser would not send a Secure cookie over plain HTTP
 		Name: name, Value: value, MaxAge: seconds, HttpOnly: true, SameSite: http.SameSiteStrictMode,
-		Secure: q.TLS != nil || q.Header.Get("X-Forwarded-Proto") == "https",
+		Secure: r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https",
 	})
 }

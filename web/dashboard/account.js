@@ -1,6 +1,6 @@
 // The part of the header that depends on the user: the name, signing in and out, and the link to the
 // tokens.
-import { h, morph, api, button } from './lib.js';
+import { h, morph, api, button, forgetSessionKey } from './lib.js';
 import { ask, field } from './dialog.js';
 import { user, can } from './access.js';
 
@@ -49,5 +49,6 @@ export async function signInFromLink() {
 
 export async function signOut() {
 	await api('DELETE', 'session');
+	forgetSessionKey();
 	location.reload();
 }

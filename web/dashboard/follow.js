@@ -1,6 +1,6 @@
 // Live updates of a page's resource. They come from an event stream or, if a middleware or proxy breaks
 // or buffers the stream, from polling.
-import { api, clock, latestOnly, parse, poll, sleep, Problem } from './lib.js';
+import { api, clock, latestOnly, parse, poll, send, sleep, Problem } from './lib.js';
 
 // A stream sends its first event at once, and then one every 4 s unless the store is slow.
 const firstEventTimeout = 2000;
@@ -35,7 +35,7 @@ export function follow(url, on) {
 
 // stream calls failed when the stream ends or is buffered. It returns the function that closes the stream.
 function stream(url, on, failed) {
-	const source = new EventSource('api/v1/' + url);
+	const source = new EventTarget(), closed = new AbortController();
 	const newReader = latestOnly(read);
 	let watchdog;
 	// A silent stream may just be waiting for the store, so it has failed only if a plain request overtakes it.
@@ -53,14 +53,32 @@ function stream(url, on, failed) {
 			if (data.now) clock(data.now);
 			on[name]?.(data);
 			if (name !== 'problem') on.alive(false);
-		});
+		}, { signal: closed.signal });
 	}
-	source.onerror = failed;
+	const ended = () => closed.signal.aborted || failed();
+	readEvents(url, source, closed.signal).then(ended, ended);
 	return () => {
 		clearTimeout(watchdog);
 		newReader(); // ignores a pending request
-		source.close();
+		closed.abort();
 	};
+}
+
+// readEvents dispatches the events of a stream to target until the stream ends. It replaces
+// EventSource, which cannot send the session key.
+async function readEvents(url, target, signal) {
+	// Without no-store, the browser's cache would make other requests for the URL wait for this one.
+	const r = await send(url, { headers: { Accept: 'text/event-stream' }, cache: 'no-store', signal });
+	if (!r.ok || !r.headers.get('Content-Type')?.startsWith('text/event-stream')) return;
+	const reader = r.body.pipeThrough(new TextDecoderStream()).getReader();
+	for (let rest = '', chunk; !(chunk = await reader.read()).done;) {
+		const events = (rest + chunk.value).split('\n\n');
+		rest = events.pop();
+		for (const text of events) {
+			const [, name, data] = text.match(/^event: (\w+)\ndata: (.*)/s) || [];
+			if (name) target.dispatchEvent(new MessageEvent(name, { data }));
+		}
+	}
 }
 
 // pollFor polls for ms milliseconds, and then calls done. It returns the function that stops polling.

@@ -87,13 +87,28 @@ export function json(text) {
 	throw new Problem({ title: `invalid JSON${odd ? `: it contains the curly quote ${odd}` : ''}`, remedy: odd ? 'use " instead' : 'use the form {"key": "value"}' });
 }
 
-export async function api(method, url, body, headers) {
-	let r;
-	try {
-		r = await fetch('api/v1/' + url, { method, headers: { 'Content-Type': body instanceof Blob ? 'text/plain' : 'application/json', ...headers }, body: body instanceof Blob ? body : body && JSON.stringify(body) });
-	} catch {
+// The session cookie is valid only with its key, which other ports of this host cannot read. The key
+// must not appear in a URL, where logs and the metadata of downloaded files would keep it.
+const keyHeader = 'Belfry-Session-Key', keyItem = 'belfrySessionKey' + new URL('.', location).pathname;
+export const sessionKey = () => localStorage.getItem(keyItem);
+export const forgetSessionKey = () => localStorage.removeItem(keyItem);
+
+// send is fetch for the API. It sends the session key, and stores the new key after a sign-in.
+export async function send(url, options = {}) {
+	const key = sessionKey();
+	const r = await fetch('api/v1/' + url, { ...options, headers: { ...options.headers, ...key && { [keyHeader]: key } } }).catch(() => {
 		throw new Problem({ title: 'The pod that serves this page is not responding' });
-	}
+	});
+	if (r.headers.has(keyHeader)) localStorage.setItem(keyItem, r.headers.get(keyHeader));
+	return r;
+}
+
+export async function api(method, url, body, headers) {
+	return decode(await send(url, { method, headers: { 'Content-Type': body instanceof Blob ? 'text/plain' : 'application/json', ...headers }, body: body instanceof Blob ? body : body && JSON.stringify(body) }));
+}
+
+// decode returns the JSON body of a response, or throws its problem.
+export async function decode(r) {
 	const answer = r.status === 204 ? null : await r.text().then(parse).catch(() => {
 		throw new Problem({ status: r.status, title: r.ok ? 'The response is incomplete or comes from a proxy' : r.statusText });
 	});

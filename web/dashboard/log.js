@@ -1,5 +1,6 @@
 // The log page. It shows one page of an attempt's archived log, or the lines that match a search.
-import { h, link, at, plural, sentence, size, search, logLink } from './lib.js';
+import { h, link, at, plural, sentence, size, search, logLink, button, decode, send, sessionKey } from './lib.js';
+import { toast } from './dialog.js';
 import { styled, loadStyles } from './output.js';
 import { LogSource, perPage } from './log_source.js';
 
@@ -16,7 +17,7 @@ let typed;
 // Scrolling to a line needs the final layout.
 await loadStyles();
 
-export const page = { enter, render };
+export const page = { enter, render, do: { download } };
 
 const atEnd = () => innerHeight + scrollY >= document.documentElement.scrollHeight - 40;
 
@@ -116,11 +117,24 @@ function navigation() {
 		next > 0 && [go('Next', { line: next, q }), !q && go('Last', { line: Math.max(1, log.lines - perPage + 1), selected: log.lines })],
 		q && go('All lines'),
 		log.attempts.filter(n => n !== log.attempt).map(n => go(`Attempt ${n}`, { attempt: n })),
-		h('a.button', { href: `api/v1/${source.runPath}/log/download?attempt=${log.attempt}`, download: true }, 'Download'),
+		downloadControl(`${source.runPath}/log/download?attempt=${log.attempt}`),
 		!q && h('span.acts',
 			h('input', { id: 'line', name: 'line', type: 'number', min: 1, required: true, value: typed.line, placeholder: 'Line', 'aria-label': 'Go to line' }),
 			h('button', 'Go')),
 	];
+}
+
+// A link cannot send the session key, so a signed-in browser fetches the log and then saves it.
+const downloadControl = url => sessionKey() ? button('Download', 'download', { 'data-url': url }) : h('a.button', { href: 'api/v1/' + url, download: true }, 'Download');
+
+async function download({ url }) {
+	const r = await send(url);
+	if (!r.ok) return decode(r);
+	toast('Downloading the log. Keep this tab open.');
+	const [, encoded, plain] = r.headers.get('Content-Disposition')?.match(/filename(?:\*=utf-8''(.+)|="?([^"]+))/) || [];
+	const href = URL.createObjectURL(await r.blob());
+	h('a', { href, download: encoded ? decodeURIComponent(encoded) : plain || 'belfry.log' }).click();
+	setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
 function searchSummary() {
