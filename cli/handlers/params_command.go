@@ -15,13 +15,27 @@ import (
 // An argument is data to the operating system, but shells, interpreters and ssh can run theirs. This
 // file keeps unrestricted values away from those programs. It cannot know what other programs do.
 
-// interpreterName matches a shell, an interpreter or ssh, with an optional version and extension.
-var interpreterName = regexp.MustCompile(`^((sh|ash|bash|dash|ksh|mksh|zsh|csh|tcsh|fish|cmd|powershell|pwsh|ssh|` +
-	`python|pypy|perl|ruby|node|nodejs|deno|bun|php|lua|tclsh|rscript|[gmn]?awk)[0-9.]*(\.exe)?|.+\.(bat|cmd))$`)
+const shells = `sh|ash|bash|dash|ksh|mksh|zsh|csh|tcsh|fish`
 
-func isInterpreter(arg string) bool {
-	return interpreterName.MatchString(strings.ToLower(path.Base(strings.ReplaceAll(arg, `\`, "/"))))
+var (
+	// interpreterName matches a shell, an interpreter or ssh with an optional version, or a batch file.
+	interpreterName = regexp.MustCompile(`^((` + shells + `|cmd|powershell|pwsh|ssh|` +
+		`python|pypy|perl|ruby|node|nodejs|deno|bun|php|lua|tclsh|rscript|[gmn]?awk)[0-9.]*|.+\.(bat|cmd))$`)
+	shellName = regexp.MustCompile(`^(` + shells + `)[0-9.]*$`)
+
+	windowsOption    = regexp.MustCompile(`^(cmd|powershell|pwsh) /[\w:]+$`) // after the program's name
+	shellValueOption = regexp.MustCompile(`^([-+][a-zA-Z]*[oO][a-zA-Z]*|--rcfile|--init-file)$`)
+
+	// An omission from these two only makes a job need "--" before its script or host.
+	sshFlags        = regexp.MustCompile(`^-[46AaCfnqTtvXx]+$`)
+	interpreterFlag = regexp.MustCompile(`^-([uwOm]|[Ff]ile)$`)
+)
+
+func programName(arg string) string {
+	return strings.TrimSuffix(strings.ToLower(path.Base(strings.ReplaceAll(arg, `\`, "/"))), ".exe")
 }
+
+func isInterpreter(arg string) bool { return interpreterName.MatchString(programName(arg)) }
 
 // bind inserts the run's values into Argv, in which secrets are never replaced.
 func (p *ExecPayload) bind(run *core.Run, classOf classifier) error {
@@ -101,14 +115,47 @@ func (b *commandBinder) checkInterpreter(field string, param *core.Param) {
 	}
 }
 
-// expectsCode reports whether the next word of a command is an interpreter's script, or the host of ssh.
-// After another program, a name such as "node" counts only with an option, because it may be a subcommand.
+// expectsCode reports whether a command has yet to name an interpreter's script, or the host and the
+// remote program of ssh.
 func expectsCode(command []string) bool {
-	last := len(command) - 1
-	i := last
-	for i > 0 && strings.HasPrefix(command[i], "-") && !strings.HasPrefix(command[i], "--") {
-		i--
+	for i, word := range command {
+		name, args := programName(word), command[i+1:]
+		switch {
+		case !isInterpreter(word), path.Ext(name) == ".bat", path.Ext(name) == ".cmd":
+		case shellName.MatchString(name):
+			return countOperands(name, args) == 0 // any later name is an argument of the script
+		case name == "ssh" && countOperands(name, args) < 2:
+			return true
+		case i > 0 && len(args) == 0: // a name such as "node" may be another program's subcommand
+		case countOperands(name, args) == 0:
+			return true
+		}
 	}
-	isBatchFile := slices.Contains([]string{".bat", ".cmd"}, strings.ToLower(path.Ext(command[i])))
-	return isInterpreter(command[i]) && !isBatchFile && (i == 0 || i < last)
+	return false
+}
+
+// countOperands counts the arguments that are neither an option nor possibly an option's value.
+func countOperands(program string, args []string) (n int) {
+	mayBeValue := false
+	for _, arg := range args {
+		isOption := strings.HasPrefix(arg, "-") || strings.HasPrefix(arg, "+") || windowsOption.MatchString(program+" "+arg)
+		if !isOption && !mayBeValue {
+			n++
+		}
+		mayBeValue = isOption && mayTakeValue(program, arg)
+	}
+	return n
+}
+
+// mayTakeValue reports whether the word after an option could be its value, and not the script or host.
+func mayTakeValue(program, option string) bool {
+	switch {
+	case option == "--", strings.Contains(option, "="), program == "cmd":
+		return false
+	case program == "ssh":
+		return !sshFlags.MatchString(option)
+	case shellName.MatchString(program):
+		return shellValueOption.MatchString(option)
+	}
+	return !interpreterFlag.MatchString(option)
 }
