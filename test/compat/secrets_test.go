@@ -48,8 +48,8 @@ func testStoredSecrets(commit string) check {
 	}
 }
 
-// testMixedSecrets checks that an old pod keeps running the payloads that it has stored and leaves their
-// new form to a new pod, and that an edit, an export and a rollback keep their meaning.
+// testMixedSecrets checks that an old pod keeps running the payloads that it has stored until an edit
+// changes them, and that an edit, an export and a rollback keep their meaning.
 func testMixedSecrets(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
 	write(t, filepath.Join(x.dir, "checker"), inputChecker)
@@ -64,14 +64,29 @@ func testMixedSecrets(t *testing.T, released, current string) {
 			t.Errorf("belfry %s: exit code %d, %s", line, r.code, r.errors)
 		}
 	}
-	x.do(current, "job update literal --keep 3\njob run literal\njob run secret")
-	x.expect(map[string]int{"secret": 1})
-
-	startServing(t, current, x.s, "new", "--secret-allow", allowed)
-	x.expect(map[string]int{"secret": 1, "literal": 1})
-	x.do(released, "job update secret --keep 3")
-	x.do(current, "job rollback secret")
 	write(t, filepath.Join(x.dir, "export.yaml"), must(t, current, x.s, "job export").out)
 	x.do(current, "job import DIR/export.yaml\njob run literal\njob run secret")
+	x.expect(map[string]int{"secret": 1, "literal": 1})
+	for _, line := range []string{"job get secret", "job get literal", "why secret", "doctor", "job update secret --keep 2", "job update literal --keep 3", "doctor"} {
+		if r := must(t, current, x.s, line); strings.Contains(r.out+r.errors, "lack the feature") {
+			t.Errorf("belfry %s: %s%s", line, r.out, r.errors)
+		}
+	}
+	x.do(current, "job run literal\njob run secret")
 	x.expect(map[string]int{"secret": 2, "literal": 2})
+
+	changed := strings.Replace(secretPayload, `"secrets"`, `"dir":"DIR","secrets_in":["env.PW","stdin"],"secrets"`, 1)
+	x.do(current, "job update literal --payload "+changed+"\njob run literal\njob run secret")
+	x.expect(map[string]int{"secret": 3, "literal": 2})
+	if r := must(t, current, x.s, "job get literal"); !strings.Contains(r.out, "lack the feature exec-secrets-in") {
+		t.Errorf("a changed payload is not reported as unserved:\n%s", r.out)
+	}
+
+	startServing(t, current, x.s, "new", "--secret-allow", allowed)
+	x.expect(map[string]int{"secret": 3, "literal": 3})
+	x.do(released, "job update secret --keep 3")
+	x.do(current, "job rollback secret\njob rollback literal")
+	write(t, filepath.Join(x.dir, "export.yaml"), must(t, current, x.s, "job export").out)
+	x.do(current, "job import DIR/export.yaml\njob run literal\njob run secret")
+	x.expect(map[string]int{"secret": 4, "literal": 4})
 }

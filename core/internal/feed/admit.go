@@ -78,7 +78,7 @@ func (f *Feed) setAside(c candidate, move func(t *dispatch.Task, taker string)) 
 
 // WithoutPayload returns a copy of a definition from which no run can be claimed.
 func WithoutPayload(spec *jobdef.Spec) *jobdef.Spec {
-	short := *spec.AsStored() // the copy must not keep an upgraded payload's original either
+	short := *spec
 	short.Payload = jobdef.Payload{}
 	short.Rev = 0
 	return &short

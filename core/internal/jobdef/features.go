@@ -95,8 +95,13 @@ func SupportedFeatures() (names []string) {
 	return names
 }
 
-// Features returns the sorted names of the listed features that the job uses.
+// Features returns the sorted names of the listed features that the job uses. For an upgraded payload,
+// the stored form counts, because that is what other pods read.
 func (j *Job) Features() (names []string) {
+	if old := j.Payload.stored; old != nil {
+		j = new(*j)
+		j.Payload = *old
+	}
 	for _, f := range listedFeatures() {
 		if f.usedBy(j) {
 			names = append(names, f.name)

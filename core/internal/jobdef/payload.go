@@ -25,6 +25,8 @@ type Payload struct {
 	// rewritable is set if data was given as a JSON value and its spelling is not canonical. Only its
 	// meaning must be kept, so it can be embedded in other JSON although that may change its escapes.
 	rewritable bool
+
+	stored *Payload // the form that the store holds, if the decoder has upgraded it; see secrets.go
 }
 
 // JSON returns a payload that contains the JSON encoding of v.

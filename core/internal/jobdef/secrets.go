@@ -7,7 +7,7 @@ import (
 
 // Package secretref explains the payloads of the built-in handlers that older releases have stored.
 // Every decoder upgrades them, so handlers, exports and edits see only the current form. That is safe
-// only because no such payload can be stored any more.
+// only because no such payload is accepted as input any more.
 
 // mayUseSecrets cheaply rules out most payloads for package secretref.
 func (j *Job) mayUseSecrets() bool {
@@ -40,19 +40,17 @@ func (j *Job) UpgradePayload() bool {
 
 // upgrade upgrades the payload of a spec that has just been decoded, and remembers the stored one.
 func (s *Spec) upgrade() {
-	s.oldPayload = nil
 	if stored := s.Payload; s.UpgradePayload() {
-		s.oldPayload = new(stored)
+		s.Payload.stored = new(stored)
 	}
 }
 
 // AsStored returns the spec with the payload that the store holds, which older pods can run too.
 func (s *Spec) AsStored() *Spec {
-	if s.oldPayload == nil {
+	if s.Payload.stored == nil {
 		return s
 	}
 	stored := *s
-	stored.Payload = *s.oldPayload
-	stored.oldPayload = nil
+	stored.Payload = *s.Payload.stored
 	return &stored
 }

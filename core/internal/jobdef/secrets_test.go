@@ -13,8 +13,8 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// TestOldPayloadsKeepTheirMeaning reads old payloads with each decoder. A copy of the record must stay
-// as older pods know it, whereas an edit must hide the job from them.
+// TestOldPayloadsKeepTheirMeaning reads old payloads with each decoder. A copy or an edit of the record
+// must keep the payload as older pods know it, whereas a new job must be hidden from them.
 func TestOldPayloadsKeepTheirMeaning(t *testing.T) {
 	const secrets = `"secrets":{"t":"env:T"}`
 	var decoder Decoder
@@ -48,9 +48,35 @@ func TestOldPayloadsKeepTheirMeaning(t *testing.T) {
 			if copied, _ := EncodeSpec(spec); !bytes.Equal(copied, stored) {
 				t.Errorf("%s was copied as %s", stored, copied)
 			}
-			if edited := NewSpec(spec.Job, 2); slices.Equal(edited.Needs, []string{"http-secrets-in"}) != isOld {
-				t.Errorf("%s needs %q after an edit", c[0], edited.Needs)
+			if added := NewSpec(spec.Job, 2); slices.Equal(added.Needs, []string{"http-secrets-in"}) != isOld {
+				t.Errorf("%s needs %q in a new job", c[0], added.Needs)
 			}
+			checkEdits(t, spec, old)
+		}
+	}
+}
+
+// checkEdits edits spec, which was decoded from the stored form of old.
+func checkEdits(t *testing.T, spec, old *Spec) {
+	t.Helper()
+	job := spec.Job
+	job.Payload = RawJSON(spec.Payload.data) // as from an export
+	if !spec.Defines(&job) || !slices.Equal(spec.Features(), old.Needs) {
+		t.Errorf("%s needs %q, or an import would change it", old.Payload.data, spec.Features())
+	}
+
+	job.Retry.Jitter = noRetryJitter
+	edited := spec.Revise(job, 2).AsStored()
+	if !bytes.Equal(edited.Payload.data, old.Payload.data) || !slices.Equal(edited.Needs, slices.Concat(old.Needs, []string{"no-retry-jitter"})) {
+		t.Errorf("%s became %s and needs %q", old.Payload.data, edited.Payload.data, edited.Needs)
+	}
+
+	otherHandler, otherPayload := spec.Job, spec.Job
+	otherHandler.Handler = "own"
+	otherPayload.Payload = RawJSON([]byte(`{"url":"http://a"}`))
+	for _, job := range []Job{otherHandler, otherPayload} {
+		if edited := spec.Revise(job, 2).AsStored(); !bytes.Equal(edited.Payload.data, job.Payload.data) || edited.Needs != nil {
+			t.Errorf("%s was stored as %s and needs %q", job.Payload.data, edited.Payload.data, edited.Needs)
 		}
 	}
 }

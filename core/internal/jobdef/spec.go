@@ -28,8 +28,6 @@ type Spec struct {
 	RemovedAt clock.Micros // when the job was removed from that file; 0 if it was not
 	size      int          // size of the stored form in bytes
 
-	oldPayload *Payload // the stored payload, if the decoder has upgraded it
-
 	Expires bool // remove a finished one-off job after OneOffRetention; false if version 0.1.0 stored the job
 
 	DebouncedSince clock.Micros // time of the earliest request that a debounced task stands for; otherwise 0
@@ -41,9 +39,25 @@ type Spec struct {
 
 // NewSpec returns revision rev of a definition, with its schedule resolved for the job's ID.
 func NewSpec(job Job, rev uint64) *Spec {
+	job.Payload.stored = nil // it may come from another job
 	spec := newSpec(&job, rev)
 	spec.Needs = spec.Features()
 	return spec
+}
+
+// Revise is like NewSpec for the revision that replaces s. An unchanged payload keeps its stored form,
+// so that the edit does not take the job away from older pods.
+func (s *Spec) Revise(job Job, rev uint64) *Spec {
+	next := NewSpec(job, rev)
+	if s.Payload.stored == nil || s.HandlerName() != job.HandlerName() {
+		return next
+	}
+	job.Payload = s.Payload
+	if next.Equal(&job) {
+		next.Payload = s.Payload
+		next.Needs = next.Features()
+	}
+	return next
 }
 
 func newSpec(job *Job, rev uint64) *Spec {

@@ -38,7 +38,6 @@ func (f *fleetState) eligiblePods(spec *jobdef.Spec) []string {
 	if f.view == nil {
 		return nil
 	}
-	spec = spec.AsStored()
 	capability := spec.Capability()
 	for _, p := range f.view.Eligible {
 		if p.Status.CanRun(&spec.Job) && p.Status.HasHandler(capability) {

@@ -54,7 +54,12 @@ func (s *stepper) put(event *Event) bool {
 		}
 	}
 
-	next := jobdef.NewSpec(j, s.nextRev())
+	var next *jobdef.Spec
+	if exists {
+		next = s.spec.Revise(j, s.nextRev())
+	} else {
+		next = jobdef.NewSpec(j, s.nextRev())
+	}
 	next.Source, next.RemovedAt = event.Source.Name, event.Source.RemovedAt
 	next.Expires = true
 	next.KeyFire = s.inheritedKeyFire(next)
@@ -250,7 +255,7 @@ func (s *stepper) updateSource(source *PutSource) {
 	if source.Name == "" || unchanged {
 		return
 	}
-	next := jobdef.NewSpec(s.spec.Job, s.nextRev())
+	next := s.spec.Revise(s.spec.Job, s.nextRev())
 	next.Source = source.Name
 	next.KeyFire = s.spec.KeyFire
 	next.Expires = s.spec.Expires
@@ -262,7 +267,7 @@ func (s *stepper) markRemovedFromSource(file string) {
 	if s.spec.Source != file || s.spec.RemovedAt != 0 {
 		return
 	}
-	next := jobdef.NewSpec(s.spec.Job, s.nextRev())
+	next := s.spec.Revise(s.spec.Job, s.nextRev())
 	next.Source = file
 	next.RemovedAt = s.env.Now
 	next.KeyFire = s.spec.KeyFire
