@@ -18,7 +18,7 @@ func (s *Secrets) withholds(name string) bool {
 	switch {
 	case strings.HasPrefix(name, ownPrefix):
 		return true
-	case s == nil, name == "PATH", name == "HOME": // programs need both, even with the pattern "env:*"
+	case s == nil, strings.EqualFold(name, "PATH"), name == "HOME": // programs need both, even with "env:*"; Windows has "Path"
 		return false
 	}
 	return s.allows(fromEnv+name) || slices.Contains(s.Credentials, name)

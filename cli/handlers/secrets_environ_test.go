@@ -31,3 +31,10 @@ func TestCredentialsOfThePodAreMasked(t *testing.T) {
 		t.Errorf("printed %q, want %q; %s", o.Output, want, o.Error)
 	}
 }
+
+func TestProgramsInheritThePathOfWindows(t *testing.T) {
+	t.Parallel()
+	if s := (&Secrets{Allow: []string{"env:*"}}); s.withholds("Path") {
+		t.Error("Path is withheld")
+	}
+}
