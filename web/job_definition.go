@@ -123,7 +123,7 @@ func (q *request) put() (any, error) {
 	return q.withWarnings(a), nil
 }
 
-// withWarnings adds the warnings about the links and parameters of the stored definition to a.
+// withWarnings adds the warnings about the links of the stored definition to a.
 func (q *request) withWarnings(a *definitionResponse) *definitionResponse {
 	a.Warnings = joblinks.NewChecker(q.api.s).CheckJoinsOf(q.Context(), a.old, a.stored).Warnings()
 	return a
