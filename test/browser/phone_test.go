@@ -177,7 +177,7 @@ func TestOverflowCheckFindsProblems(t *testing.T) {
 	v.fitsPhones("sign-in")
 	evaluate[bool](v, `document.querySelector("dialog p").style.whiteSpace = "nowrap", true`)
 	found := strings.Join(evaluate[[]string](v, overflowScript), "\n")
-	if !strings.Contains(found, "Enter a named token") {
+	if !strings.Contains(found, "Enter the HTTP token") {
 		t.Errorf("the text that does not wrap is not among %q", found)
 	}
 }
