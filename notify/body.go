@@ -44,7 +44,7 @@ func (r *Receiver) render(m *Message) ([]byte, error) {
 		addEncoder(defined.Root, r.encoder())
 	}
 	err = t.Execute(&w, m)
-	return w.body.Bytes(), err //nolint:wrapcheck // the error names the template
+	return w.body.Bytes(), err
 }
 
 // encoder returns the name of the template function that encodes a value for the receiver's

@@ -110,6 +110,7 @@ func TestMail(t *testing.T) {
 		"CRAM-MD5":                           "CRAM-MD5",
 	} {
 		t.Run(offered, func(t *testing.T) {
+			t.Parallel()
 			testMail(t, mailbox{mails: make(chan string, 10), offered: strings.Fields(offered), works: works})
 		})
 	}

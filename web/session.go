@@ -92,7 +92,8 @@ func cookieCipher(key string) cipher.AEAD {
 }
 
 func encryptCookie(key, text string) string {
-	return base64.RawURLEncoding.EncodeToString(cookieCipher(key).Seal(nil, nil, []byte(text), nil))
+	sealed := cookieCipher(key).Seal(nil, nil, []byte(text), nil) //nolint:gosec // the cipher generates a random nonce
+	return base64.RawURLEncoding.EncodeToString(sealed)
 }
 
 // decryptCookie returns the plaintext of the request's session cookie. It returns "" unless the

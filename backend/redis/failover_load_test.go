@@ -84,7 +84,7 @@ func (l *load) handle(pod *core.Scheduler) {
 		return nil
 	})
 	loadJob.Handle(pod, func(_ context.Context, run core.Run, id string) error {
-		l.record(func() { l.fires[fire{id, run.Trigger.Fire.UTC()}]++ })
+		l.record(func() { l.fires[fire{id, run.Fire.UTC()}]++ })
 		<-time.After(100 * time.Millisecond)
 		return nil
 	})

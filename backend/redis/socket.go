@@ -33,4 +33,6 @@ type tlsConn struct {
 }
 
 // SyscallConn implements [syscall.Conn].
-func (c *tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }
+func (c *tlsConn) SyscallConn() (syscall.RawConn, error) {
+	return c.socket.SyscallConn() //nolint:wrapcheck // the method only forwards the call
+}
