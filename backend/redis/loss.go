@@ -41,9 +41,12 @@ type contact struct {
 
 // record notes a reply, after which commit is the highest known commit number.
 func (c *contact) record(commit uint64, serverTime int64, now time.Time) {
-	c.serverTime, c.at = time.UnixMicro(serverTime), now
+	c.serverTime = time.UnixMicro(serverTime)
+	c.at = now
 	if now.Sub(c.nextSeen) >= crashWindow {
-		c.settled, c.next, c.nextSeen = c.next, commit, now
+		c.settled = c.next
+		c.next = commit
+		c.nextSeen = now
 	}
 }
 
@@ -143,7 +146,7 @@ type epochField struct {
 	now   time.Time
 }
 
-// readEpochField reads a field from the given number of first partitions.
+// readEpochField reads a field of the epoch hash from partitions 0 to partitions-1.
 func (s *Store) readEpochField(ctx context.Context, name string, partitions int) ([]epochField, error) {
 	return read(ctx, s, func(ctx context.Context, r *readPipeline) ([]epochField, error) {
 		values, times := make([]*goredis.SliceCmd, partitions), make([]*goredis.TimeCmd, partitions)

@@ -1,8 +1,8 @@
 // Package redis stores belfry's records in Redis 6.2 or newer, or in a compatible server.
 //
 // It supports a single primary, Redis Sentinel and Redis Cluster, and all data can be inspected
-// with redis-cli. See docs/operations/redis.md for the guarantees of each
-// configuration, and DESIGN.md in this directory for the key layout.
+// with redis-cli. See docs/operations/redis.md for the guarantees of each configuration, and
+// DESIGN.md in this directory for the key layout.
 package redis
 
 import (

@@ -64,7 +64,9 @@ func (r *replicaSet) none(now time.Time) bool {
 func (r *replicaSet) reviewed(inSync, online int, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.inSync, r.online, r.reviewedAt = inSync, online, now
+	r.inSync = inSync
+	r.online = online
+	r.reviewedAt = now
 }
 
 // stored records the number of in-sync replicas that the server has stored.
@@ -89,7 +91,7 @@ type waitResult struct {
 	hurried      bool // the caller's deadline left less than half of ackTimeout
 }
 
-// A verdict says what a write must do after a WAIT.
+// A verdict specifies what a write must do after a WAIT.
 type verdict struct {
 	confirmed bool // all in-sync replicas have the write
 	ask       int  // the number of replicas to wait for next
@@ -97,17 +99,18 @@ type verdict struct {
 	trial     bool // ask includes replicas that are not in sync yet
 }
 
-// judge takes the result of a write's latest WAIT.
-func (r *replicaSet) judge(a waitResult, now time.Time) verdict {
+// judge decides from the result of a write's latest WAIT whether the write is confirmed, and whether
+// the number of in-sync replicas changes.
+func (r *replicaSet) judge(wait waitResult, now time.Time) verdict {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	acked := a.acked
+	acked := wait.acked
 	switch {
 	case r.cannotWait(now):
 		return verdict{confirmed: true}
-	case acked < r.inSync && acked >= a.asked: // the number has grown since the write was sent
+	case acked < r.inSync && acked >= wait.asked: // the number has grown since the write was sent
 		return verdict{ask: r.inSync}
-	case acked < r.inSync && a.hurried && r.online >= r.inSync: // the replicas may be healthy
+	case acked < r.inSync && wait.hurried && r.online >= r.inSync: // the replicas may be healthy
 		return verdict{ask: r.inSync}
 	case acked < r.inSync:
 		return r.judgeShortfall(acked, now)
@@ -129,13 +132,15 @@ func (r *replicaSet) judgeShortfall(acked int, now time.Time) verdict {
 	if now.Sub(s.last) > shortfallGap || s.most >= r.inSync { // another client may have dropped a replica
 		*s = shortfall{first: now}
 	}
-	s.last, s.most = now, max(s.most, acked)
+	s.last = now
+	s.most = max(s.most, acked)
 	if now.Sub(s.first) < replicaGrace {
 		return verdict{ask: r.inSync}
 	}
 	remaining := s.most
 	*s = shortfall{}
-	r.inSync, r.trialAfter = remaining, now.Add(trialInterval)
+	r.inSync = remaining
+	r.trialAfter = now.Add(trialInterval)
 	return verdict{ask: remaining, store: true}
 }
 

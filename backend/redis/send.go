@@ -94,8 +94,8 @@ func (s *Store) send(ctx context.Context, v *view, calls []*call) {
 	wg.Wait()
 }
 
-// sendTo sends calls to their common node. Calls that fail with NOSCRIPT are sent again, together with the
-// script's source.
+// sendTo sends calls to their common node. Calls that fail with NOSCRIPT are sent again, together
+// with the script's source.
 func (s *Store) sendTo(ctx context.Context, v *view, calls []*call) {
 	s.sendAs(ctx, v, calls, false)
 	for {
