@@ -37,7 +37,6 @@ func TestHeartbeatJobContinuesUnlessTheHoldIsStrict(t *testing.T) {
 	for _, queue := range []string{"", core.DefaultQueue} {
 		bubble.Test(t, func(t *testing.T) {
 			f := startMonitoredFleet(t)
-			<-time.After(500 * time.Millisecond) // no start coincides with the end of a measured minute
 			f.check(f.Hold(t.Context(), core.Hold{Queue: queue, Reason: "upgrade"}))
 			f.wantStarts(6, 0)
 			f.check(f.Hold(t.Context(), core.Hold{Queue: queue, Reason: "upgrade", Strict: true}))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
@@ -21,7 +22,13 @@ type teamFleet struct {
 
 	t      *testing.T
 	mu     sync.Mutex
-	starts []core.Run
+	starts []teamStart
+}
+
+// A teamStart is one call of a teamFleet's handler.
+type teamStart struct {
+	run core.Run
+	at  time.Time
 }
 
 func startTeamFleet(t *testing.T, prepare func(*core.Scheduler)) *teamFleet {
@@ -45,7 +52,7 @@ func startTeamFleet(t *testing.T, prepare func(*core.Scheduler)) *teamFleet {
 
 func (f *teamFleet) handle(_ context.Context, r core.Run) error {
 	f.mu.Lock()
-	f.starts = append(f.starts, r)
+	f.starts = append(f.starts, teamStart{run: r, at: time.Now()})
 	f.mu.Unlock()
 	switch r.Labels["does"] {
 	case "fail once":
@@ -65,15 +72,20 @@ func (f *teamFleet) check(errs ...error) {
 	}
 }
 
-// during returns the runs that start in the next d.
-func (f *teamFleet) during(d time.Duration) []core.Run {
-	f.mu.Lock()
-	f.starts = nil
-	f.mu.Unlock()
-	<-time.After(d)
+// during waits for d, and returns the runs that have started in that time. It selects them by their
+// time, because a run that the caller has just made possible can start before the call. It includes
+// the first instant and excludes the last, so consecutive calls return each run once.
+func (f *teamFleet) during(d time.Duration) (runs []core.Run) {
+	from := time.Now()
+	until := <-time.After(d)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Clone(f.starts)
+	for i := range f.starts {
+		if start := &f.starts[i]; !start.at.Before(from) && start.at.Before(until) {
+			runs = append(runs, start.run)
+		}
+	}
+	return runs
 }
 
 func countByJob(runs []core.Run) map[string]int {
@@ -123,6 +135,7 @@ func TestHeavy_HoldStopsEveryKindOfStart(t *testing.T) {
 				if h.Until.IsZero() {
 					f.check(f.EndHold(ctx, h.Queue))
 				}
+				synctest.Wait() // the task starts in the same instant, and must still be counted
 				after := countByJob(f.during(20 * time.Second))
 				for _, id := range []string{"retry", "down", "manual", "grouped", task.Job} {
 					if after[id] != 1 {
