@@ -34,13 +34,12 @@ var (
 
 // groupState holds a client's scripts and timers for the group index. The timers only save calls,
 // because the scripts read the format themselves.
+//
+// Only a pod's reads move and repair entries. Older pods cannot see the group index, so a move by
+// any other client could hide tasks from the only pods that there are.
 type groupState struct {
 	ranges, page, count      *goredis.Script // preceded by the guard
 	countAll, gather, repair *goredis.Script
-
-	// Only a pod's reads move and repair entries. Older pods cannot see the group index, so a move by
-	// any other client could hide tasks from the only pods that there are.
-	isPod atomic.Bool
 
 	batch       int   // entries that one script call moves
 	readPause   pause // follows a read that the guard has ended
@@ -116,7 +115,7 @@ func (s *Store) readGroups(ctx context.Context, r *readPipeline, q core.DueQuery
 		return list, ok, err
 	}
 	s.groups.readPause.start()
-	if reply == int64(groupFormat) && s.groups.isPod.Load() {
+	if reply == int64(groupFormat) && s.isPod.Load() {
 		_, _ = s.gather(ctx, r, "") // the read must also succeed on a server that rejects writes
 	}
 	return nil, false, nil
@@ -162,7 +161,7 @@ func (s *Store) dropStale(ctx context.Context, r *readPipeline, entries []entry,
 			stale = append(stale, entries[i].key)
 		}
 	}
-	if len(stale) == 0 || !s.groups.isPod.Load() || s.groups.repairPause.active() {
+	if len(stale) == 0 || !s.isPod.Load() || s.groups.repairPause.active() {
 		return
 	}
 	if changes, _ := s.repair(ctx, r, stale); changes == 0 { // after an error, a later read tries again

@@ -114,7 +114,7 @@ func TestOnlyPodsBoundAManualAdoption(t *testing.T) {
 	t.Parallel()
 	s := open(t, proctest.StartRedis(t).URL(""))
 	for _, isPod := range []bool{false, true} {
-		s.groups.isPod.Store(isPod)
+		s.isPod.Store(isPod)
 		before := apply(t, s)
 		if err := s.report(t.Context(), []*rollbackError{{known: s.knownEpoch(0), problem: "lost"}}, before.Now, false); err != nil {
 			t.Fatal(err)

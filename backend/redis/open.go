@@ -35,6 +35,7 @@ type Store struct {
 	rereadSessionsScript *goredis.Script
 
 	sessions atomic.Pointer[sessionList] // result of the last session listing
+	isPod    atomic.Bool                 // the client has opened a session
 	plans    sync.Pool                   // reusable *plan values
 
 	truncating sync.Once // starts truncateIncidents

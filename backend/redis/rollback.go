@@ -71,7 +71,7 @@ func (s *Store) handleRollbacks(ctx context.Context, failed []failure) {
 // the pods may have been stopped for a restore long after another client's last request.
 func (s *Store) report(ctx context.Context, found []*rollbackError, lastUsed time.Time, restored bool) error {
 	var used int64
-	if s.groups.isPod.Load() && !lastUsed.IsZero() {
+	if s.isPod.Load() && !lastUsed.IsZero() {
 		used = lastUsed.UnixMilli()
 	}
 	_, err := read(ctx, s, func(ctx context.Context, r *readPipeline) (struct{}, error) {

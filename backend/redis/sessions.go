@@ -21,7 +21,7 @@ var _ core.Locker = (*core.RecordLocker)(nil)
 // OpenSession implements [core.Locker]. Only a pod opens a session, so this client's reads maintain
 // the group index from then on.
 func (s *Store) OpenSession(ctx context.Context, session core.Session) (core.Session, error) {
-	s.groups.isPod.Store(true)
+	s.isPod.Store(true)
 	return s.RecordLocker.OpenSession(ctx, session)
 }
 
