@@ -1,12 +1,14 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
@@ -38,12 +40,15 @@ func TestLocalMemberRefusesOtherAccounts(t *testing.T) {
 func TestClientRefusesOtherAccountsServer(t *testing.T) {
 	t.Parallel()
 	other := net.ListenConfig{Control: proctest.OtherAccount(t)}
+	other.SetMultipathTCP(false) // see OtherAccount
 	l, err := other.Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	_, err = Open(t.Context(), "raft://"+l.Addr().String())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // Open retries a server that it trusts
+	defer cancel()
+	_, err = Open(ctx, "raft://"+l.Addr().String())
 	if !errors.Is(err, core.ErrRefused) || !strings.Contains(err.Error(), "another account") {
 		t.Errorf("got %v", err)
 	}
