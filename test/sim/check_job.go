@@ -394,9 +394,19 @@ func (s *transition) checkSkipped() {
 		}
 		return
 	}
-	if f := s.plan.fires(&s.oldJob, from, s.sent.Add(-s.c.w.slack()-s.oldJob.Jitter)); len(f) > 0 && (s.new.Mode != "enabled" || scheduleChanged(&s.oldJob, &s.j.job)) {
+	to := s.sent.Add(-s.c.w.slack() - s.oldJob.Jitter)
+	if s.catchesUp() && !s.new.Cursor.After(to) { // the new schedule applies from its cursor on
+		to = s.new.Cursor.Add(-time.Millisecond)
+	}
+	if f := s.plan.fires(&s.oldJob, from, to); len(f) > 0 && (s.new.Mode != "enabled" || scheduleChanged(&s.oldJob, &s.j.job)) {
 		s.fail("silent loss", "the schedule was removed at about %v, but fire time %v is not decided", s.sent, time.UnixMilli(f[0]).UTC())
 	}
+}
+
+// catchesUp reports whether the job stays enabled, and continues no earlier than at its old cursor.
+func (s *transition) catchesUp() bool {
+	enabled := s.known && s.old.Mode == "enabled" && s.new.Mode == "enabled"
+	return enabled && !s.old.Cursor.IsZero() && !s.new.Cursor.Before(s.old.Cursor)
 }
 
 // scheduleChanged reports whether two job definitions differ in their schedule or time bounds.
@@ -405,7 +415,7 @@ func scheduleChanged(a, b *core.Job) bool {
 }
 
 // checkRestart checks that a new or resumed schedule starts at its next fire time. It must neither
-// skip a fire time nor start in the past.
+// skip a fire time nor start in the past, except that a job which was behind continues at its old cursor.
 func (s *transition) checkRestart() {
 	begins := !s.known || s.old.Mode != "enabled" || scheduleChanged(&s.oldJob, &s.j.job)
 	if s.new.Mode != "enabled" || !begins || s.old.Mode == "paused" && !s.old.Until.IsZero() {
@@ -415,10 +425,13 @@ func (s *transition) checkRestart() {
 	if s.j.plan.At != 0 {
 		late += time.Minute // a new one-off may be that late
 	}
-	if !s.new.Cursor.IsZero() && s.new.Cursor.Before(s.sent.Add(-late)) {
+	if !s.new.Cursor.IsZero() && s.new.Cursor.Before(s.sent.Add(-late)) && !s.catchesUp() {
 		s.fail("restart", "at %v the schedule begins in the past, at %v", s.sent, s.new.Cursor)
 	}
 	from := s.sent.Add(max(2*maxOffset, s.c.w.skewBound()))
+	if s.catchesUp() && s.j.plan.At == 0 && s.old.Cursor.Before(from) {
+		from = s.old.Cursor
+	}
 	if next := s.new.Last.Add(time.Millisecond); next.After(from) {
 		from = next
 	}

@@ -83,8 +83,12 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	moved := rescheduled || !sameBounds // also true for a new job
 	scheduleEnds := moved || next.Exhausted(s.state.Claimed)
 	keepsFireTime := exists && s.spec.AfterCompletion() && next.AfterCompletion() // it is computed again
-	if exists && scheduleEnds && !keepsFireTime && !s.decidePassed("edited") {
-		return false
+	from := s.env.Now // the new schedule applies after this time
+	if exists && scheduleEnds && !keepsFireTime {
+		from = s.switchTime(next)
+		if !s.decideThrough(from, "edited") {
+			return false
+		}
 	}
 
 	datesChanged := exists && s.spec.Schedule.Exclusions() != next.Schedule.Exclusions()
@@ -96,7 +100,6 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	}
 	datesMoveCursor := datesChanged && s.state.Cursor > s.env.Now // due fire times stay due
 
-	from := s.env.Now
 	if at := next.OneOff(); at != 0 && moved && !event.Once {
 		store, runs := s.admitOneOff(next, event)
 		switch {
@@ -136,6 +139,18 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 		s.runAsScheduled(next.OneOff())
 	}
 	return s.pauseAs(event.Source.Paused)
+}
+
+// switchTime returns the time after which an edited schedule replaces the old one. That is now,
+// unless the job is behind: it then catches up on the new schedule, from its oldest due fire time on.
+func (s *stepper) switchTime(next *jobdef.Spec) clock.Micros {
+	if s.state.Cursor == 0 || next.OneOff() != 0 || next.Exhausted(s.state.Claimed) {
+		return s.env.Now
+	}
+	if first := next.FirstFrom(s.state.Cursor); first != 0 {
+		return min(first-1, s.env.Now)
+	}
+	return s.env.Now
 }
 
 // runAsScheduled starts a one-off job immediately. It marks the job's fire time as decided, so that

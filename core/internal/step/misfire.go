@@ -12,11 +12,7 @@ func (s *stepper) isMisfire(fire, due clock.Micros) bool {
 	if withinAnyDefault || s.state.Transit.excuses(due) {
 		return false // fast path that avoids evaluating the schedule
 	}
-	if late <= s.spec.MisfireThreshold(fire) {
-		return false
-	}
-	neverExpires := s.spec.Misfire == jobdef.Misfire{} && s.spec.IsTask() // an imported RunWith run
-	return !neverExpires
+	return late > s.spec.MisfireThreshold(fire)
 }
 
 // misfire applies the job's misfire policy when the fire time at the cursor is a misfire. With the
@@ -47,30 +43,10 @@ func (s *stepper) misfire() (run, again bool) {
 		return false, false
 	}
 
-	if until := s.misfireMaxAge(); s.env.Now-s.spec.DueAt(s.state.Cursor) >= until {
+	if until := clock.FromDuration(m.Until); until > 0 && s.env.Now-s.spec.DueAt(s.state.Cursor) >= until {
 		last, n := s.spec.CountDue(s.state.Cursor, min(s.env.Now-until, cutoff), s.budget)
 		s.skipRange(last, n, SkippedMisfire, "too old to run")
 		return false, true
 	}
 	return true, false
-}
-
-// misfireMaxAge returns the age at which the misfire at the cursor is skipped as too old to run.
-func (s *stepper) misfireMaxAge() clock.Micros {
-	m := &s.spec.Misfire
-	due := s.spec.DueAt(s.state.Cursor)
-	until := clock.FromDuration(m.Until)
-	switch {
-	case until > 0:
-		return until
-	case s.spec.AfterCompletion(): // no later fire time would take its place
-		return clock.MaxInstant
-	case m.Mode == jobdef.MisfireOnce:
-		until = clock.Day
-		if next := s.spec.Next(s.state.Cursor); next != 0 {
-			until = min(until, s.spec.DueAt(next)-due)
-		}
-		return until
-	}
-	return clock.Day
 }
