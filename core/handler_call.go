@@ -55,7 +55,6 @@ func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params jobdef.Values) Run 
 		Queue:       spec.QueueName(),
 		Labels:      spec.Labels,
 		Timeout:     spec.Timeout,
-		Disconnect:  Disconnect(spec.Disconnect),
 		Pod:         s.opts.Name,
 		Session:     claimed.Session,
 		Claimed:     r.At.Time(),

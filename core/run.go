@@ -57,13 +57,6 @@ type Run struct {
 	Params         ParamValues `json:"params,omitzero"`
 	DeclaredParams []Param     `json:"-"`
 
-	// Disconnect is a copy of [Job.Disconnect], the policy that applies when the pod cannot reach
-	// the store.
-	//
-	// [DisconnectStop] exists to keep attempts from overlapping. With that policy, the handler
-	// should make sure that its child processes and other external work stop if the pod dies.
-	Disconnect Disconnect `json:"-"`
-
 	Pod     string    `json:"pod"`
 	Session string    `json:"session"`
 	Claimed time.Time `json:"claimed"` // by the backend's clock

@@ -100,8 +100,7 @@ const defaultGrace = 3 * time.Second
 //     after the grace period ([Exec.Grace]).
 //   - A stop signal kills the program while the pod is shutting down. Run returns an error that
 //     wraps [core.ErrInterrupted].
-//   - The pod dies. On Linux, the program's process group is killed if the job uses
-//     [core.DisconnectStop].
+//   - The pod dies. On Linux, the program's process group is then killed.
 func (e *Exec) Run(ctx context.Context, run core.Run) error {
 	if err := checkSecretFields(NameExec, &run); err != nil {
 		return err
@@ -156,7 +155,7 @@ func (e *Exec) runProgram(ctx context.Context, run core.Run, p *ExecPayload, sec
 	}
 	out := &tailWriter{to: run.Output()}
 	clean := newRedactor(out, secrets)
-	err = runGroup(ctx, cmd, clean, e.grace(), run.Disconnect)
+	err = runGroup(ctx, cmd, clean, e.grace())
 	_ = clean.Close() // writes to a run's output never fail
 	switch {
 	case err == nil:

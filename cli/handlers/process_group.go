@@ -8,8 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"time"
-
-	"github.com/belfry-io/belfry/core"
 )
 
 // errStopped reports that a program was stopped because its run's context ended.
@@ -22,25 +20,23 @@ var errStopped = errors.New("stopped")
 // the result. runGroup waits for them for at most grace plus one second, counted from the program's
 // exit or from the end of ctx, whichever is earlier.
 //
-// With [core.DisconnectStop], the group is also killed if this process dies during the run.
-func runGroup(ctx context.Context, cmd *exec.Cmd, out io.Writer, grace time.Duration, policy core.Disconnect) (err error) {
+// The group is also killed if this process dies during the run. Otherwise the program would run
+// beside its own rerun, beside the job's next run, or beyond the limit of its concurrency group.
+func runGroup(ctx context.Context, cmd *exec.Cmd, out io.Writer, grace time.Duration) error {
 	ownGroup(cmd)
-	var tie *tether
-	if policy == core.DisconnectStop {
-		if tie, err = newTether(cmd); err != nil {
-			return tetherError(err)
-		}
-		defer tie.release()
+	tie, err := newTether(cmd)
+	if err != nil {
+		return tetherError(err)
 	}
+	defer tie.release()
+
 	pipe, err := start(cmd, out)
 	if err != nil {
 		return explainStart(cmd, err)
 	}
-	if tie != nil {
-		if err := tie.attach(cmd.Process); err != nil {
-			killGroup(cmd.Process)
-			return errors.Join(tetherError(err), waitGroup(ctx, cmd, pipe, out, grace))
-		}
+	if err := tie.attach(cmd.Process); err != nil {
+		killGroup(cmd.Process)
+		return errors.Join(tetherError(err), waitGroup(ctx, cmd, pipe, out, grace))
 	}
 	return waitGroup(ctx, cmd, pipe, out, grace)
 }

@@ -38,7 +38,7 @@ func TestChildrenLeftBehind(t *testing.T) {
 		cmd, child := leave(t, code)
 		var out bytes.Buffer
 		ended := make(chan error, 1)
-		go func() { ended <- runGroup(t.Context(), cmd, &out, 50*time.Millisecond, core.DisconnectStop) }()
+		go func() { ended <- runGroup(t.Context(), cmd, &out, 50*time.Millisecond) }()
 		pid := child()
 		err := waitfor.Value(t, "runGroup returns", ended)
 		if (err == nil) != (code == "0") {
@@ -64,7 +64,7 @@ func TestChildrenLeftBehindAreStopped(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- runGroup(ctx, cmd, new(bytes.Buffer), time.Hour, core.DisconnectContinue) }()
+	go func() { ended <- runGroup(ctx, cmd, new(bytes.Buffer), time.Hour) }()
 	pid := child()
 	cancel()
 	_ = waitfor.Value(t, "runGroup returns", ended) // the program may exit before or after the cancellation
