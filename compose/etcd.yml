@@ -29,7 +29,7 @@ x-pod: &pod
     BELFRY_BACKEND: etcd://etcd:2379 # store
   volumes:
     - evidence:/evidence
-  stop_grace_period: 45s # a pod exits within --drain (30 s) plus 10 s
+  stop_grace_period: 6h # a pod finishes the runs that cannot be repeated before it exits
 
 x-follower: &follower
   <<: *pod

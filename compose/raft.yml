@@ -39,7 +39,7 @@ x-pod: &pod
       scheduler-1:7000,scheduler-2:7000,scheduler-3:7000?dir=/var/lib/belfry/raft" # store
   volumes:
     - evidence:/evidence
-  stop_grace_period: 45s # a pod exits within --drain (30 s) plus 10 s
+  stop_grace_period: 6h # a pod finishes the runs that cannot be repeated before it exits
 
 x-follower: &follower
   <<: *pod

@@ -23,9 +23,13 @@ type Recover uint8
 
 // Recovery policies.
 const (
-	RecoverAbandon Recover = iota // record the run as lost, so the handler starts at most once (default)
+	RecoverAuto    Recover = iota // RecoverRerun if the job has retries and no EveryPod, otherwise RecoverAbandon (default)
 	RecoverRerun                  // rerun with a new fencing token, up to five times, so the handler starts at least once
+	RecoverAbandon                // record the run as lost, so each attempt starts at most once
 )
+
+// Reruns reports whether the job's [Recover] policy repeats a run whose pod died or stopped.
+func (j *Job) Reruns() bool { return j.internal().Reruns() }
 
 // Claim is the policy that determines whether a pod may claim a trigger before its fire time.
 // A job in a concurrency group is never claimed ahead, even with [ClaimAhead], because its run
@@ -35,7 +39,7 @@ type Claim uint8
 // Claim policies.
 const (
 	ClaimAuto  Claim = iota // ClaimAhead if the job fires more often than once a minute, otherwise ClaimAt (default)
-	ClaimAhead              // claim up to 500 ms early to start on time; if the pod dies in between, the run is lost unless the job uses RecoverRerun
+	ClaimAhead              // claim up to 500 ms early to start on time; if the pod dies in between, the run is lost unless the Recover policy repeats it
 	ClaimAt                 // claim at the fire time and start one commit later; if the pod dies before claiming, the run is delayed but not lost
 )
 
@@ -58,12 +62,7 @@ type Misfire struct {
 	After time.Duration `json:"after,omitempty"` // misfire threshold; 0 means three times the job's interval, but at least 5 s and at most 1 min
 
 	// Until limits how late a missed fire time may run. A missed fire time that is older than Until
-	// is skipped.
-	//
-	// The default depends on Mode. With [MisfireAll], it is 24 hours. With [MisfireOnce], it is the
-	// interval between the missed fire time and the next fire time, but at most 24 hours.
-	//
-	// An [AfterCompletion] schedule has no limit by default.
+	// is skipped. By default, there is no limit.
 	Until time.Duration `json:"until,omitempty"`
 
 	Limit int `json:"limit,omitempty"` // number of most recent misfires that MisfireAll runs, 1 to 1,000; 0 means 100

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
 // Options configures a [Scheduler]. The zero value of each field selects its default.
@@ -95,7 +96,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.SessionTTL = 10 * time.Second
 	}
 	if o.Drain == 0 {
-		o.Drain = 30 * time.Second
+		o.Drain = shutdown.DefaultDrain
 	}
 	if o.Logger == nil && o.OnEvent == nil {
 		o.Logger = slog.Default()

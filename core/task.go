@@ -136,7 +136,7 @@ func (t *Task) definition() *jobdef.Job {
 	}
 	switch {
 	case t.AtMostOnce:
-		j.Recover = jobdef.RecoverAbandon
+		j.Recover = jobdef.RecoverAuto
 		j.Retry = jobdef.Retry{}
 	case t.Retry.Max < 0:
 		j.Retry.Max = 0

@@ -31,7 +31,7 @@ func (n *node) holdQuorum(pods *podWatch) {
 	case len(serving) == 0:
 	case n.ctx.Err() != nil:
 		n.log.Warn("the time for the shutdown has run out, so this member breaks the quorum before other pods have stored their outcomes; "+
-			"restart this member, and give it a drain timeout as long as theirs", slog.Any("pods", serving))
+			"restart this member, and remove its --drain or give it a drain timeout as long as theirs", slog.Any("pods", serving))
 	default:
 		n.log.Warn("stopping this member breaks the quorum while other pods are serving; restart this member before stopping them, or their outcomes are lost",
 			slog.Any("pods", serving))

@@ -9,8 +9,9 @@ if [ "$1" = configure ] && [ ! -e /etc/belfry/belfry.env ]; then # only dpkg pas
 	install -m 0600 /usr/share/belfry/belfry.env /etc/belfry/belfry.env
 fi
 # Do not start the service, so that the administrator can review its settings first. If it is
-# already running, restart it with the new version; it drains before it stops.
+# already running, restart it with the new version; it finishes its runs first, which can take
+# hours, so the package manager does not wait.
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	systemctl try-restart belfry.service || echo "belfry.service failed to restart; see journalctl -u belfry" >&2
+	systemctl --no-block try-restart belfry.service || echo "belfry.service failed to restart; see journalctl -u belfry" >&2
 fi

@@ -4,7 +4,7 @@ set -e
 case "$1" in
 remove | 0)
 	if [ -d /run/systemd/system ]; then
-		systemctl stop belfry.service
+		systemctl --no-block stop belfry.service # the pod finishes its runs first
 		systemctl disable belfry.service
 	fi
 	;;

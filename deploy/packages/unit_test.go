@@ -58,9 +58,9 @@ func TestUnitHasAWritableArchive(t *testing.T) {
 
 func TestUnitWaitsForTheWholeShutdown(t *testing.T) {
 	t.Parallel()
-	const defaultDrain = 30 * time.Second
+	const nightlyJob = 5 * time.Hour // the pod finishes such a run
 	timeout, err := time.ParseDuration(strings.Join(unitSetting(t, "TimeoutStopSec"), ""))
-	if needed := defaultDrain + shutdown.Overhead; err != nil || timeout <= needed {
+	if needed := nightlyJob + shutdown.Overhead; err != nil || timeout <= needed {
 		t.Errorf("TimeoutStopSec is %v (%v), but a pod can need %v", timeout, err, needed)
 	}
 }

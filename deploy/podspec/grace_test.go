@@ -30,6 +30,9 @@ func TestGracePeriodCoversTheShutdown(t *testing.T) {
 	}
 }
 
+// nightlyJob is the length of a run that a pod without --drain must be able to finish.
+const nightlyJob = 5 * time.Hour
+
 func drainOf(t *testing.T, args []string) time.Duration {
 	t.Helper()
 	for _, arg := range args {
@@ -41,5 +44,5 @@ func drainOf(t *testing.T, args []string) time.Duration {
 			return drain
 		}
 	}
-	return 30 * time.Second
+	return nightlyJob
 }

@@ -38,7 +38,11 @@ func (f *Facts) explainOutcome(e *Explanation) {
 	e.add("outcome", "%s", f.outcomeText())
 	e.output(explain.Tail(o.Output, o.Wrote), explain.CutNote(o.Output, o.Wrote))
 	if o.Kind == core.Lost {
-		e.add("recover", "the pod died during the run; the job's recover policy is %s", f.job.Recover)
+		policy := core.RecoverAbandon
+		if f.job.Reruns() {
+			policy = core.RecoverRerun
+		}
+		e.add("recover", "the pod died during the run; the job's recover policy is %s", policy)
 	}
 }
 

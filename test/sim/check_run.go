@@ -103,7 +103,7 @@ func (s *transition) checkGone() {
 		switch o := s.outcome(r.Fire); {
 		case now != nil && now.Moves > r.Moves:
 			s.checkTaken(r, "taken over")
-			if s.oldJob.Recover != core.RecoverRerun && s.j.job.Recover != core.RecoverRerun {
+			if !mayRerun(&s.oldJob) && !mayRerun(&s.j.job) {
 				s.fail("abandon", "%v gets another attempt, but its job is not to be run again", r.Fire)
 			}
 		case now != nil:
@@ -268,4 +268,10 @@ func (w *world) tolerance() time.Duration {
 		d += time.Second
 	}
 	return d
+}
+
+// mayRerun is the model's rule for repeating a run whose pod died.
+func mayRerun(j *core.Job) bool {
+	hasRetries := j.Retry.Max > 0 && j.EveryPod == ""
+	return j.Recover == core.RecoverRerun || j.Recover == core.RecoverAuto && hasRetries
 }

@@ -96,7 +96,7 @@ func (p *user) draw(id string) core.Job {
 	pl := drawPlan(r, time.Now(), p.w.MinPeriod)
 	j := core.Job{
 		ID: id, Handler: fmt.Sprintf("h%d", r.IntN(handlers)), Schedule: pl.schedule(), Labels: map[string]string{"plan": pl.label()},
-		Overlap: core.Overlap(r.IntN(4)), Recover: core.Recover(r.IntN(2)), Claim: core.Claim(r.IntN(3)), Disconnect: core.Disconnect(r.IntN(2)),
+		Overlap: core.Overlap(r.IntN(4)), Recover: core.Recover(r.IntN(3)), Claim: core.Claim(r.IntN(3)), Disconnect: core.Disconnect(r.IntN(2)),
 		Misfire:  core.Misfire{Mode: core.MisfireMode(r.IntN(3)), After: []time.Duration{200 * time.Millisecond, 2 * time.Second, 0}[r.IntN(3)], Limit: 1 + r.IntN(20)},
 		Priority: r.IntN(5) - 2, Keep: core.MaxSlots,
 	}

@@ -148,7 +148,7 @@ func staticFlagValues(f cli.Flag, prefix string) [][2]string {
 	case "misfire":
 		values = enumValues(core.MisfireAll)
 	case "recover":
-		values = enumValues(core.RecoverRerun)
+		values = enumValues(core.RecoverAbandon)
 	case "disconnect":
 		values = enumValues(core.DisconnectStop)
 	case "claim":

@@ -169,7 +169,7 @@ func historyIsTruncated(job *core.JobStatus) bool {
 // maxAttempts returns the highest attempt number that a run of the job can reach.
 func maxAttempts(j *core.Job) int {
 	n := 1 + j.Retry.Max
-	if j.Recover == core.RecoverRerun {
+	if j.Reruns() {
 		n += jobsyntax.MaxTakeovers
 	}
 	return n

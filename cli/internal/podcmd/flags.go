@@ -48,7 +48,7 @@ func podFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "label", Usage: "add the label `KEY=VALUE` to this pod, so that jobs created with \"--every-pod\" can select the pod by label; may be repeated [$" + envLabels + "]"},
 		&cli.StringFlag{Name: "handlers", Usage: "comma-separated `LIST` of handlers to enable (exec, http, log, record); by default, all are enabled, but \"record\" requires --evidence"},
 		&cli.DurationFlag{Name: "session-ttl", Value: 10 * time.Second, Usage: "if this pod sends no heartbeat for `DURATION`, other pods take over its runs (range: 1s to 10m)"},
-		&cli.DurationFlag{Name: "drain", Value: 30 * time.Second, Usage: "maximum `DURATION` to wait for running handlers at shutdown before cancelling them; 0 or less cancels them immediately"},
+		&cli.DurationFlag{Name: "drain", Usage: "maximum `DURATION` to wait for running handlers at shutdown before cancelling them; 0 or less cancels them immediately; by default, the pod waits 30s, and longer for runs that cannot be repeated"},
 		&cli.StringFlag{Name: "on-rollback", Value: RollbackStop, Usage: "`ACTION` to take if the store was emptied or rolled back: \"stop\" (pause scheduling until you run \"belfry adopt\") or \"adopt\" (accept the store's current data and resume all pods automatically)"},
 		&cli.BoolFlag{Name: "standby", Usage: "prepare a new backend for \"belfry migrate\" or \"belfry restore\": jobs that are stored in the meantime do not run until then; has no effect on a backend that has jobs"},
 		&cli.StringFlag{Name: "log-level", Value: "info", Usage: "minimum `LEVEL` to log: debug, info, warn or error"},
@@ -178,13 +178,20 @@ func (plan *podPlan) check(c *cli.Context) error {
 	return nil
 }
 
-// drainTimeout returns --drain as a value for [core.Options]. It maps 0 to a negative value,
-// because 0 selects the default there.
-func drainTimeout(c *cli.Context) time.Duration {
-	if d := c.Duration("drain"); d != 0 {
-		return d
+// drainLimit returns --drain, or nil if it is not set.
+func drainLimit(c *cli.Context) *time.Duration {
+	if !c.IsSet("drain") {
+		return nil
 	}
-	return -1
+	return new(c.Duration("drain"))
+}
+
+// drainTimeout returns --drain as a value for [core.Options], in which 0 selects the default.
+func drainTimeout(c *cli.Context) time.Duration {
+	if c.IsSet("drain") && c.Duration("drain") == 0 {
+		return -1
+	}
+	return c.Duration("drain")
 }
 
 // podName returns --name or its environment variable. If it returns "", the caller uses defaultName

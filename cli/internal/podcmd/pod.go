@@ -33,10 +33,11 @@ func New(env *cmdutil.Env) *cli.Command {
 new session. However, a cordon applies to all pods with the same name.
 
 On SIGTERM, SIGINT or SIGHUP, the pod drains. The pod keeps claiming runs for up to three seconds
-while the other pods take over its jobs, and waits up to --drain for its running handlers. The exit
-code is normally 0. It is 1 if the pod had to cancel a handler or could not store the last outcomes.
-The whole shutdown takes at most 10 seconds longer than --drain. A second SIGTERM or SIGINT stops
-the pod immediately.
+while the other pods take over its jobs, and waits 30 seconds for its running handlers. It waits
+longer for runs that cannot be repeated, unless --drain sets a limit. With --drain, the whole shutdown
+takes at most 10 seconds longer than that limit. The exit code is normally 0. It is 1 if the pod had
+to cancel a handler or could not store the last outcomes. A second SIGTERM or SIGINT stops the pod
+immediately.
 
 A pod provides the exec, http and log handlers, and also the record handler with --evidence. Anyone
 who can write to the backend can run programs on the pods through exec. Use --no-exec to disable
@@ -114,7 +115,10 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	}
 	log := plan.options.Logger
 	exports := []export{{"HTTP server", plan.web.Close}}
-	deadlines := shutdown.Watch(c.Context, plan.options.Drain)
+	if drainLimit(c) == nil {
+		c.Context = shutdown.Extendable(c.Context)
+	}
+	deadlines := shutdown.Watch(c.Context, cmp.Or(plan.options.Drain, shutdown.DefaultDrain))
 	finishExports := sync.OnceFunc(func() { closeExports(deadlines(), log, exports...) })
 	defer finishExports()
 	if err := plan.checkFiles(c.Context, env); err != nil {
@@ -143,7 +147,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	}
 	log.Info("pod starting", slog.String("pod", plan.options.Name), slog.String("backend", backend.Redact(plan.url)),
 		slog.Any("handlers", plan.handlers), slog.Any("queues", plan.options.Queues))
-	stopDrainLog := logDrain(c.Context, log, plan.options.Name, plan.options.Drain)
+	stopDrainLog := logDrain(c.Context, log, plan.options.Name, drainLimit(c))
 	exports = append(exports, export{"archive", plan.startArchive(c.Context, env, s, store)})
 	plan.web.StartForPod(s, store, log)
 	err = plan.serve(c.Context, s)
@@ -151,8 +155,10 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	stopDrainLog()
 	log.Info("pod stopped", slog.String("pod", plan.options.Name))
 	deadlines().LimitClose(store)
+	err = errors.Join(err, writer.Close(), store.Close())
+	deadlines().Extend() // a Raft member may have waited for the runs of other pods
 	env.FlushLogBy(deadlines().Log)
-	return errors.Join(err, writer.Close(), store.Close())
+	return err
 }
 
 // serve imports the jobs and runs the pod until ctx ends or --for and --settle have elapsed.

@@ -49,11 +49,15 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// logDrain logs the start of the shutdown when ctx ends, unless stop is called first.
-func logDrain(ctx context.Context, log *slog.Logger, pod string, drain time.Duration) (stop func() bool) {
-	drain = max(drain, 0)
+// logDrain logs the start of the shutdown when ctx ends, unless stop is called first. limit is nil
+// if the pod finishes the runs that cannot be repeated.
+func logDrain(ctx context.Context, log *slog.Logger, pod string, limit *time.Duration) (stop func() bool) {
+	attrs := []any{slog.String("pod", pod)}
+	if limit != nil {
+		drain := max(*limit, 0)
+		attrs = append(attrs, slog.Duration("drain", drain), slog.Duration("exits_within", drain+shutdown.Overhead))
+	}
 	return context.AfterFunc(ctx, func() {
-		log.Info("draining: handing jobs over and waiting for running handlers; a second signal stops the pod immediately",
-			slog.String("pod", pod), slog.Duration("drain", drain), slog.Duration("exits_within", drain+shutdown.Overhead))
+		log.Info("draining: handing jobs over and waiting for running handlers; a second signal stops the pod immediately", attrs...)
 	})
 }

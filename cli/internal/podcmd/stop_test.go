@@ -17,7 +17,7 @@ func TestExportThatHangsIsAbandonedAndNamed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		began := time.Now()
-		closeExports(shutdown.Begin(0), slog.New(slog.NewTextHandler(&out, nil)),
+		closeExports(shutdown.Begin(t.Context(), 0), slog.New(slog.NewTextHandler(&out, nil)),
 			export{"archive", func() { <-t.Context().Done() }},
 			export{"traces", func() { <-time.After(5 * time.Second) }})
 		if took := time.Since(began); took >= shutdown.Overhead {
@@ -33,7 +33,7 @@ func TestZeroDrainIsLoggedAsZero(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		ctx, cancel := context.WithCancel(t.Context())
-		logDrain(ctx, slog.New(slog.NewTextHandler(&out, nil)), "p", -1)
+		logDrain(ctx, slog.New(slog.NewTextHandler(&out, nil)), "p", new(time.Duration(-1)))
 		cancel()
 		synctest.Wait()
 		if log := out.String(); !strings.Contains(log, "drain=0s exits_within=10s") {

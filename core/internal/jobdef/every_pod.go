@@ -46,7 +46,7 @@ func (c *jobValidator) everyPod(job *Job) {
 		why   string
 	}{
 		{"group", job.Group != "", "a slot in a concurrency group covers only one run"},
-		{"recover", job.Recover != RecoverAbandon, "one pod cannot take over another pod's run"},
+		{"recover", job.Recover == RecoverRerun, "one pod cannot take over another pod's run"},
 		{"overlap", job.Overlap != OverlapSkip && job.Overlap != OverlapAllow, "only the policies skip and allow are supported"},
 	} {
 		if f.given {

@@ -46,7 +46,7 @@ func (j *Job) WaitsInLane() bool {
 // AtLeastOnceTask reports whether the job is a task that should run again rather than be skipped
 // when it is unknown whether it ran.
 func (s *Spec) AtLeastOnceTask() bool {
-	return s.Recover == RecoverRerun && s.Enqueued() && !simswitch.BreakTaskRollback
+	return s.Reruns() && s.Enqueued() && !simswitch.BreakTaskRollback
 }
 
 // LateOneOff is how far in the past the fire time of a new one-off job may be. It allows for the

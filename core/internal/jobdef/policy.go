@@ -22,11 +22,21 @@ const (
 // Recover is the policy for a run whose pod died.
 type Recover uint8
 
-// Recovery policies.
+// Recovery policies. The compact encoding of tasks stores the first two numbers.
 const (
-	RecoverAbandon Recover = iota
+	RecoverAuto Recover = iota
 	RecoverRerun
+	RecoverAbandon
 )
+
+// Reruns reports whether a run is repeated if its pod dies or stops. By default, that is the case
+// for a job with retries, because they declare it safe to repeat. A task has to specify it.
+func (j *Job) Reruns() bool {
+	if j.Recover == RecoverAuto {
+		return j.Retry.Max > 0 && j.EveryPod == "" && !j.Enqueued()
+	}
+	return j.Recover == RecoverRerun
+}
 
 // Claim is the policy that determines whether a pod may claim a trigger before its fire time.
 type Claim uint8
@@ -143,7 +153,7 @@ func (r *Retry) UnmarshalJSON(b []byte) error {
 //nolint:gochecknoglobals // constant tables
 var (
 	overlapNames = []string{"skip", "allow", "queue", "replace"}
-	recoverNames = []string{"abandon", "rerun"}
+	recoverNames = []string{"auto", "rerun", "abandon"}
 	claimNames   = []string{"auto", "ahead", "at"}
 	misfireNames = []string{"once", "skip", "all"}
 

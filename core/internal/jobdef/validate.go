@@ -119,7 +119,7 @@ func (c *jobValidator) bounds(job *Job) {
 
 func (c *jobValidator) policies(job Job) {
 	c.Enum("overlap", int(job.Overlap), int(OverlapReplace))
-	c.Enum("recover", int(job.Recover), int(RecoverRerun))
+	c.Enum("recover", int(job.Recover), int(RecoverAbandon))
 	c.Enum("claim", int(job.Claim), int(ClaimAt))
 	c.Enum("disconnect", int(job.Disconnect), int(DisconnectStop))
 	c.Enum("misfire.mode", int(job.Misfire.Mode), int(MisfireAll))

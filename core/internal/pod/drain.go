@@ -1,8 +1,11 @@
 package pod
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/assign"
@@ -16,7 +19,7 @@ import (
 // drain shuts the pod down gracefully. It announces a handoff time to the other pods and keeps
 // claiming until that time. It then waits until all handlers have returned and their outcomes are
 // stored. Handlers that exceed the drain timeout are cancelled, and their runs are recovered as if
-// the pod had died.
+// the pod had died. An extendable shutdown first finishes the runs that would then be lost.
 func (pod *Pod) drain(deadlines *shutdown.Deadlines) error {
 	pod.loop.Call(func(now clock.Reading) {
 		pod.reportOrderedTasks(now)
@@ -28,6 +31,13 @@ func (pod *Pod) drain(deadlines *shutdown.Deadlines) error {
 	idle := func(now clock.Reading) bool { return stored(now) && pod.runner.Idle() }
 	if err := pod.waitFor(deadlines.Handlers.Left(), idle); err == nil || errors.Is(err, errs.ErrClosed) {
 		return err
+	}
+	if deadlines.MayExtend() {
+		err := pod.finishUnrepeatable()
+		deadlines.Extend()
+		if err != nil {
+			return err
+		}
 	}
 
 	cancelled := pod.stopAll(errs.ErrDrained)
@@ -45,6 +55,40 @@ func (pod *Pod) drain(deadlines *shutdown.Deadlines) error {
 		return errs.ErrDrained
 	}
 	return fmt.Errorf("%w; %w", errs.ErrDrained, err)
+}
+
+// finishUnrepeatable waits, without a time limit, for the runs that no other pod would repeat.
+func (pod *Pod) finishUnrepeatable() error {
+	const (
+		reminder = 10 * time.Minute
+		maxNamed = 10
+	)
+	for {
+		var jobs []string
+		pod.loop.Call(func(clock.Reading) { jobs = pod.unrepeatableJobs() })
+		if len(jobs) == 0 {
+			return nil
+		}
+		if log := pod.opts.Logger; log != nil {
+			log.Warn("waiting for runs that cannot be repeated; to stop sooner, cancel them with \"belfry job cancel\" or send a second signal",
+				slog.String("pod", pod.opts.Name), slog.Int("runs", len(jobs)), slog.Any("jobs", jobs[:min(len(jobs), maxNamed)]))
+		}
+		err := pod.waitFor(reminder, func(clock.Reading) bool { return len(pod.unrepeatableJobs()) == 0 })
+		if !errors.Is(err, errBusy) {
+			return err
+		}
+	}
+}
+
+// unrepeatableJobs returns the job of each running handler whose run would be lost if it were cancelled.
+func (pod *Pod) unrepeatableJobs() (jobs []string) {
+	for _, held := range pod.runs {
+		if spec := cmp.Or(held.job.Spec, held.Spec); held.Running() && !spec.Reruns() {
+			jobs = append(jobs, held.Spec.ID)
+		}
+	}
+	slices.Sort(jobs)
+	return jobs
 }
 
 // abandonRuns cancels all runs after the store was closed, and waits briefly for their handlers.

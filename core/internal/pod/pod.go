@@ -106,11 +106,11 @@ func (pod *Pod) Run(ctx context.Context) error {
 	case <-ctx.Done():
 	case err = <-pod.fatal:
 	}
-	deadlines := shutdown.Begin(pod.opts.Drain)
-	defer time.AfterFunc(deadlines.Pod.Left(), cancelBase).Stop() // no store call outlasts base
+	deadlines := shutdown.Begin(ctx, pod.opts.Drain)
 	if err == nil {
 		err = pod.drain(deadlines)
 	}
+	defer time.AfterFunc(deadlines.Pod.Left(), cancelBase).Stop() // no store call outlasts base
 	if errors.Is(err, errs.ErrClosed) {
 		pod.abandonRuns(deadlines)
 	}

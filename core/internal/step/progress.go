@@ -88,7 +88,7 @@ func (state *State) taskStillDue(spec *jobdef.Spec) bool {
 		return true
 	}
 	return spec.EveryPod == "" && slices.ContainsFunc(state.Runs, func(r Run) bool {
-		mayStart := r.Claim == "" || spec.Recover == jobdef.RecoverRerun
+		mayStart := r.Claim == "" || spec.Reruns()
 		return r.Cancel == "" && r.Retired == nil && mayStart
 	})
 }

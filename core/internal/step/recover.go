@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 )
@@ -106,11 +105,11 @@ func (s *stepper) recover(i int, why string, known *RunResult) {
 		ranUntil = s.env.Now
 	case s.spec.MissesDeadline(s.env.Now):
 		o.Reason = why + ", and " + reasonNoTimeLeft
-	case s.spec.Recover == jobdef.RecoverRerun && s.state.lastAttempt(r) == "" && withinTakeoverLimit:
+	case s.spec.Reruns() && s.state.lastAttempt(r) == "" && withinTakeoverLimit:
 		s.noHandlerRan(ranUntil, s.env.Now)
 		s.scheduleRetry(i, PastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
 		return
-	case s.spec.Recover == jobdef.RecoverRerun && r.LastChance():
+	case s.spec.Reruns() && r.LastChance():
 		o.Reason = "its pods died too often, so it probably crashes them"
 	}
 	s.end(i, o)

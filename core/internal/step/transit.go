@@ -113,7 +113,7 @@ func (s *stepper) skipPassed(t clock.Micros, reason string) bool {
 // already. Retries, manual runs, backfills and downstream runs are repeated instead, except for
 // those of a task.
 func (r *Run) startsAtMostOnce(spec *jobdef.Spec) bool {
-	if spec.Recover == jobdef.RecoverRerun {
+	if spec.Reruns() {
 		return false
 	}
 	return spec.Enqueued() || r.queuedScheduled()

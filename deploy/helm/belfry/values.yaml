@@ -56,8 +56,9 @@ archive:
     secretKeyKey: archive-secret-key
     sessionTokenKey: "" # only for temporary keys
 
-# How long a stopping pod waits for running jobs. The termination grace period is 30 seconds longer.
-drainSeconds: 30
+# The most seconds that a stopping pod waits for running jobs. The termination grace period is 30 seconds
+# longer. By default, a pod gets up to six hours to finish the runs that cannot be repeated.
+drainSeconds: null
 
 # Exec jobs run in the pod's container. Add the resources that they need, and set a memory limit above the total.
 resources:

@@ -121,10 +121,11 @@ var table = []Section{
 		{
 			Name: "recover", Of: Jobs, Label: "If its pod dies", Example: `"rerun"`, Needs: Nothing, RunWith: Copied,
 			Help:    "The [{policy}](../guides/policies.md#crash-recovery) for a run whose pod died. It chooses between at-most-once and at-least-once execution.",
-			Default: "`abandon`",
+			Default: "`auto`",
 			Choices: []Choice{
-				{"abandon", "record the run as lost"},
+				{"auto", "rerun if the job has retries, and otherwise abandon"},
 				{"rerun", "run it again on another pod"},
+				{"abandon", "record the run as lost"},
 			},
 		},
 		{
@@ -277,7 +278,7 @@ var table = []Section{
 		{
 			Name: "misfire.until", Of: Jobs, Label: "Maximum age of a missed run", Example: `"2h"`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "A missed fire time is skipped if it is more than this {duration} in the past.",
-			Default: "24h. With the policy `once`, it is 24h or the interval between fire times, whichever is shorter. A fixed-delay schedule has no limit",
+			Default: "no limit",
 		},
 		{
 			Name: "misfire.limit", Of: Jobs, Label: "Maximum missed runs to catch up", Example: `7`, Needs: Nothing, RunWith: NotCopied,

@@ -57,12 +57,11 @@ volumeMounts:
   {{- end }}
 {{- end -}}
 
-{{/* belfry rejects a repeated flag, so the default of --drain is omitted: a Kustomize patch may add the flag. */}}
 {{- define "belfry.args" -}}
 - pod
 - --http
 - 0.0.0.0:8080
-{{- if ne (int .Values.drainSeconds) 30 }}
+{{- if not (kindIs "invalid" .Values.drainSeconds) }}
 - --drain={{ int .Values.drainSeconds }}s
 {{- end }}
 {{- if include "belfry.jobsConfigMap" . }}

@@ -12,9 +12,9 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain for running
-  # jobs, and exits at most 10 seconds later.
-  terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
+  # No preStop hook is needed, because a pod drains on SIGTERM. It finishes the runs that cannot be
+  # repeated, unless --drain sets a limit. It then exits at most 10 seconds after that limit.
+  terminationGracePeriodSeconds: {{ if kindIs "invalid" .Values.drainSeconds }}21600{{ else }}{{ add .Values.drainSeconds 30 }}{{ end }}
   automountServiceAccountToken: false
   enableServiceLinks: false # service links would add environment variables that start with BELFRY_
   securityContext:
