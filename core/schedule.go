@@ -113,6 +113,9 @@ func ParseSchedule(text string) (Schedule, error) {
 // From returns a copy of s whose first fire time is t. If the schedule's interval is d, the copy
 // fires at t, t+d, t+2d and so on.
 //
+// If t is in a named time zone from [time.LoadLocation], an interval of whole days keeps the local time
+// of day when the clocks change, and [Job.DaysOff] counts in that zone. For a fixed interval, use t.UTC().
+//
 // From is valid only for a schedule created by [Every]. The time t must be in the years 1970 to
 // 9999. From rounds t up to a whole millisecond.
 func (s Schedule) From(t time.Time) Schedule { return Schedule{s.inner.From(t)} }
@@ -158,8 +161,8 @@ func (s Schedule) Parts() []Schedule {
 // schedule.
 func (s Schedule) CompletionInterval() time.Duration { return s.inner.CompletionInterval().Duration() }
 
-// Location returns the time zone of a cron schedule, or of the first cron schedule in a [Union]. It
-// returns UTC for any other schedule.
+// Location returns the schedule's time zone, or that of the first part of a [Union] that has one. It
+// returns UTC if there is none.
 func (s Schedule) Location() *time.Location { return s.inner.Location() }
 
 // Words describes the schedule in plain English, for example:

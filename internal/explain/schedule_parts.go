@@ -41,12 +41,12 @@ func CronZones(s core.Schedule) []string {
 // FiresAt reports whether t is a fire time of s, in which H must be resolved.
 func FiresAt(s core.Schedule, t time.Time) bool { return s.Next(t.Add(-time.Millisecond)).Equal(t) }
 
-// ZoneAt returns the time zone of the job's first cron schedule that fires at t. If there is none,
+// ZoneAt returns the time zone of the job's first part that has one and fires at t. If there is none,
 // it returns the location of the whole schedule.
 func ZoneAt(job *core.Job, t time.Time) *time.Location {
 	s := job.Schedule.For(job.ID)
 	for _, part := range s.Parts() {
-		if _, _, isCron := CronOf(part); isCron && FiresAt(part, t) {
+		if _, _, isCron := CronOf(part); (isCron || part.Location() != time.UTC) && FiresAt(part, t) {
 			return part.Location()
 		}
 	}

@@ -93,10 +93,23 @@ func (c *Spec) nextNamed(after int64) (int64, bool) {
 	if wall-s.offset < s.end {
 		return wall - s.offset, true
 	}
-	for u := max(s.end, wall-farSeconds); ; u = s.end {
-		s = c.span(u)
+	return c.reached(wall, max(s.end, wall-farSeconds)), true
+}
+
+// Reached returns the first instant at which the clock in loc reaches or passes a wall-clock time.
+// Both are in Unix seconds, and wall is counted as if the zone were UTC.
+func Reached(wall int64, loc *time.Location) int64 {
+	c := Spec{loc: loc}
+	return c.reached(wall, wall-farSeconds)
+}
+
+// reached is like Reached, but returns no instant before u.
+func (c *Spec) reached(wall, u int64) int64 {
+	for {
+		s := c.span(u)
 		if fire := max(u, wall-s.offset); fire < s.end {
-			return fire, true
+			return fire
 		}
+		u = s.end
 	}
 }

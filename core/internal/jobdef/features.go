@@ -35,6 +35,8 @@ type feature struct {
 //
 //nolint:gochecknoglobals // constant table
 var features = withFieldFeatures([]feature{
+	{name: "interval-zone", since: listing, jobsOnly: true, used: func(j *Job) bool { return j.Schedule.IntervalDependsOnZone() }},
+
 	{name: "http-secrets-in", since: listing, handler: httpHandler, used: payloadHas("secrets_in")},
 	{name: "exec-secrets-in", since: listing, handler: execHandler, used: payloadHas("secrets_in")},
 

@@ -15,6 +15,9 @@ func (s Schedule) Words() string {
 	}
 	switch s.kind {
 	case scheduleEvery:
+		if s.zone != "" {
+			return s.describeLocalEvery()
+		}
 		return describeEvery(s.every, s.at)
 	case scheduleAfterCompletion:
 		return "every " + cron.PeriodWords(s.every) + ", counted from the end of the previous run"
@@ -34,7 +37,7 @@ func (s Schedule) Words() string {
 		if s == Manual() {
 			return "manual runs only"
 		}
-		return "once, on " + describeInstant(s.at) + ", UTC"
+		return "once, on " + describeInstant(s.at, time.UTC) + ", UTC"
 	case scheduleNone, scheduleUnsupported: // nothing to describe
 	}
 	return ""
@@ -64,7 +67,7 @@ func describeEvery(period, anchor int64) string {
 	text := "every " + cron.PeriodWords(period)
 	switch {
 	case anchor != 0:
-		return text + " from " + describeInstant(anchor) + ", UTC"
+		return text + " from " + describeInstant(anchor, time.UTC) + ", UTC"
 	case period%(7*day) == 0:
 		return text + ", on Thursday at 00:00, UTC" // 1 January 1970 was a Thursday
 	case period%day == 0:
@@ -75,10 +78,18 @@ func describeEvery(period, anchor int64) string {
 	return text
 }
 
-// describeInstant formats a Unix time in milliseconds as UTC. It omits the seconds if they are
-// zero.
-func describeInstant(ms int64) string {
-	t := time.UnixMilli(ms).UTC()
+// describeLocalEvery describes an interval whose anchor has a time zone.
+func (s Schedule) describeLocalEvery() string {
+	period := cron.PeriodWords(s.every)
+	if s.every == dayMillis {
+		period = "day"
+	}
+	return "every " + period + " from " + describeInstant(s.at, s.Location()) + ", " + describeZone(s.zone)
+}
+
+// describeInstant formats a Unix time in milliseconds. It omits the seconds if they are zero.
+func describeInstant(ms int64, zone *time.Location) string {
+	t := time.UnixMilli(ms).In(zone)
 	clock := "15:04"
 	if ms%60_000 != 0 {
 		clock = "15:04:05.999"

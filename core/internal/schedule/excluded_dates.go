@@ -139,6 +139,8 @@ func (s Schedule) ExcludedUntil(t time.Time) (end time.Time, off bool) {
 	if s.kind == scheduleCron {
 		spec := s.cron.Value()
 		zone = spec.Location()
+	} else if s.kind == scheduleEvery {
+		zone = s.Location()
 	}
 	last, off := s.excluded.rangeEnd(DayOf(t.In(zone).Date()))
 	return (last + 1).In(zone), off
@@ -174,7 +176,7 @@ func (s Schedule) skipExcluded(f time.Time) time.Time {
 // Stride returns the constant interval between fire times. It returns 0 if the interval varies, in
 // which case fire times must be counted one by one.
 func (s Schedule) Stride() clock.Micros {
-	if !s.excluded.Empty() {
+	if !s.excluded.Empty() || s.countsLocalDays() {
 		return 0
 	}
 	return s.Period()

@@ -102,7 +102,7 @@ func parseAt(words []string) Schedule {
 // readInstant parses an absolute time, which must not depend on the current time or the local time
 // zone.
 func readInstant(word, text string) (time.Time, *timetext.Error) {
-	t, err := timetext.Reader{}.Time(text)
+	t, err := timetext.Reader{}.TimeInZone(text)
 	if bad, ok := errors.AsType[*timetext.Error](err); ok {
 		bad.Problem = word + ": " + bad.Problem
 		return t, bad
@@ -122,8 +122,8 @@ func (s Schedule) String() string {
 	switch s.kind {
 	case scheduleEvery:
 		text := "every " + timetext.Short(time.Duration(s.every)*time.Millisecond)
-		if s.at != 0 {
-			text += " from " + formatInstant(s.at)
+		if s.at != 0 || s.zone != "" {
+			text += " from " + s.anchorText()
 		}
 		return text
 	case scheduleAfterCompletion:

@@ -21,7 +21,7 @@ type Schedule struct {
 	every          int64 // interval of Every and AfterCompletion, in milliseconds
 	at             int64 // Unix time in milliseconds: the fire time of At, or the anchor of Every
 	expr           string
-	zone           string
+	zone           string                   // of a cron expression, or of the anchor of Every
 	cron           unique.Handle[cron.Spec] // compiled expr and zone, interned so that equal schedules have equal handles
 	parts          unique.Handle[partList]  // the parts of a Union, whose text is in expr
 
@@ -72,7 +72,7 @@ func (s Schedule) From(t time.Time) Schedule {
 	if s.kind != scheduleEvery {
 		return s.withError(`from: only an "every" schedule can have an anchor`, "remove it, or use not_before to delay the job")
 	}
-	return s.withInstant("from", t)
+	return s.withInstant("from", t).inZoneOf(t)
 }
 
 // At returns a one-off schedule that fires at t.
@@ -270,6 +270,9 @@ func (s Schedule) nextIgnoringExclusions(t time.Time) time.Time {
 // nextEvery returns the smallest at + k*every (k >= 0) that is greater than after. All values are
 // in milliseconds.
 func (s Schedule) nextEvery(after int64) int64 {
+	if s.countsLocalDays() {
+		return s.nextLocalDay(after)
+	}
 	if after < s.at {
 		return s.at
 	}
@@ -326,14 +329,14 @@ func (s Schedule) Fixed() clock.Micros {
 }
 
 // Location returns the time zone in which the schedule is evaluated. For a union, it returns the
-// zone of the first cron expression.
+// zone of the first part that has one.
 func (s Schedule) Location() *time.Location {
 	for part := range s.eachPart() {
-		if part.kind == scheduleCron {
+		if part.zone != "" {
 			return part.Location()
 		}
 	}
-	if s.kind == scheduleCron {
+	if s.zone != "" {
 		if loc, bad := timetext.Known(s.zone); bad == nil {
 			return loc
 		}

@@ -45,6 +45,12 @@ const example = "2026-12-24T18:00:00+01:00"
 // Time rejects a local time that a clock change skips or repeats, and the error lists the possible
 // instants. All errors have type [*Error].
 func (r Reader) Time(text string) (time.Time, error) {
+	t, err := r.TimeInZone(text)
+	return t.UTC(), err
+}
+
+// TimeInZone is like [Reader.Time], but a local time keeps its time zone.
+func (r Reader) TimeInZone(text string) (time.Time, error) {
 	text = strings.Join(strings.Fields(text), " ")
 	if t, err := time.Parse(time.RFC3339Nano, strings.ToUpper(text)); err == nil {
 		return t.UTC(), nil
@@ -79,7 +85,7 @@ func (r Reader) Time(text string) (time.Time, error) {
 	if bad != nil {
 		return time.Time{}, bad
 	}
-	return t.UTC(), nil
+	return t, nil
 }
 
 // relativeTimeError returns the error for a relative time when the Reader has no current time.
