@@ -24,6 +24,9 @@ type GroupStatus struct {
 	// [Job.GroupRate].
 	Starts int `json:"starts,omitempty"`
 
+	// Rate is the rate limit that applies to the members without their own, if there is one.
+	Rate Rate `json:"rate,omitzero"`
+
 	Overrides []Override `json:"overrides,omitempty"` // see [Maintenance.Overrides]
 }
 
@@ -99,6 +102,9 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 	}
 	status.Waiting += parked
 	status.Starts += group.Counted(maintenance.Overrides.OfGroup(name, now), now)
+	if status.Starts > 0 {
+		status.Rate = Rate(group.Shared.Rate)
+	}
 	return status, nil
 }
 

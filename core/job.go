@@ -59,8 +59,8 @@ type Job struct {
 	// any time window, including retries. Runs over the limit wait. If GroupRate is set, the
 	// default of GroupLimit is 200.
 	//
-	// Only the jobs that set GroupRate count towards the limit, so set the same rate on all jobs in
-	// the group. Pods that run belfry 0.2.0 or earlier do not run these jobs.
+	// Every start in the group counts. A job or task without GroupRate gets the rate that the group
+	// has used most recently. Pods that run belfry 0.2.0 or earlier do not run these jobs.
 	GroupRate Rate `json:"group_rate,omitzero"`
 
 	// OnSuccess, OnFailure and OnEnd list the downstream jobs to trigger when a run of this job

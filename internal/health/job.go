@@ -39,7 +39,7 @@ type Judge struct {
 	Starters JoinStarters
 
 	upstream map[string][]*core.JobStatus // see upstreamOf
-	rated    map[string]*core.JobStatus   // see ratedMember
+
 }
 
 // JobProblems returns the problems of one job. Unlike [Judge.Health], it is not safe for concurrent use.

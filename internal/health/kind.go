@@ -140,8 +140,8 @@ const (
 	// JobRemoved means that the job was removed from its job file, but still runs. It is never severe.
 	JobRemoved Kind = "job-removed"
 
-	// JobSetting means that the job has no group_rate although another job of its group has one, or its
-	// misfire.until is below misfire.after. It also applies if a join has no requires_within although two
+	// JobSetting means that the job's misfire.until is below its misfire.after.
+	// It also applies if a join has no requires_within although two
 	// of its upstream jobs fire equally often. The check sees no tasks, and in a large cluster only the
 	// notable jobs. It is never severe.
 	JobSetting Kind = "job-setting"

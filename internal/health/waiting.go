@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -34,7 +35,7 @@ func (w *Waiting) GroupRate() core.Rate {
 			return rate
 		}
 	}
-	return w.Job.GroupRate
+	return cmp.Or(w.Job.GroupRate, w.Group.Rate)
 }
 
 func (w *Waiting) groupIsFull() bool {

@@ -78,10 +78,12 @@ func (pod *Pod) slotRequest(job *heldJob, env step.Env, now clock.Reading) *slot
 	}
 
 	request := &slots.Request{Group: job.Spec.Group, Job: job.Spec.ID, Limits: semaphore.OwnLimitsOf(&job.Spec.Job)}
-	request.Since = effects.Start[0].DueAt(job.Spec)
+	request.Due = effects.Start[0].DueAt(job.Spec)
+	request.Since = request.Due
 	if job.Spec.WaitsInLane() {
 		label := lane.LabelOf(job.Spec)
-		request.Since = label.SlotOrder(job.State.TaskDue(job.Spec))
+		request.Due = job.State.TaskDue(job.Spec)
+		request.Since = label.SlotOrder(request.Due)
 	}
 	job.describeWaiter(request)
 	return request

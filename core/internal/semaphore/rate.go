@@ -16,6 +16,8 @@ type StartLogs struct {
 	Starts   StartLog `json:"starts,omitzero"`
 	Override StartLog `json:"override,omitzero"`
 	Replaced StartLog `json:"replaced,omitzero"` // for a suspended or replaced override with a longer window
+
+	Shared SharedRate `json:"shared,omitzero"`
 }
 
 // all returns the logs in the order that breaks ties in knownStarts.
@@ -52,13 +54,15 @@ func (logs *StartLogs) Counted(o Override, now clock.Micros) int {
 // pending is the number of slots whose starts are still to be logged.
 func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int, requests []Request) StartLogs {
 	next := *logs
+	next.Shared = logs.Shared.after(requests, now)
 	for _, log := range next.all() {
 		*log = log.advance(now, started, pending)
 	}
 	for i := range requests {
 		request := &requests[i]
 		if !request.RateOverridden {
-			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.Rate.Per))
+			rate := next.Shared.Apply(request.Limits, request.Due).Rate
+			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(rate.Per))
 			continue
 		}
 		next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.OwnWindow))
@@ -111,16 +115,20 @@ func (logs *StartLogs) Merge(other *StartLogs) {
 	for i, log := range logs.all() {
 		*log = log.merge(*other.all()[i])
 	}
+	if other.Shared.Until > logs.Shared.Until {
+		logs.Shared = other.Shared
+	}
 }
 
-// Widens reports whether a window is longer than in the old logs, which must then be replaced.
+// Widens reports whether a window is longer than in the old logs, or the shared rate is another one.
+// The old logs must then be replaced.
 func (logs *StartLogs) Widens(old *StartLogs) bool {
 	for i, log := range logs.all() {
 		if log.Window > old.all()[i].Window {
 			return true
 		}
 	}
-	return false
+	return logs.Shared.Rate != old.Shared.Rate
 }
 
 // A StartLog is the sliding-window log of a group's rate limit. A logged time is never earlier than

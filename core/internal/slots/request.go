@@ -44,6 +44,7 @@ type Request struct {
 	Group  string
 	Job    string
 	Limits semaphore.OwnLimits
+	Due    clock.Micros // when the run became due
 	Since  clock.Micros // the run's position in the group's order
 	Waiter Waiter
 
@@ -55,6 +56,7 @@ type Request struct {
 	group   *group
 	stage   stage
 	limits  semaphore.Limits // with the override
+	counted bool             // the slot counts towards a rate, which can be the group's shared rate
 	sent    bool             // a write has considered the request
 	refused bool
 	run     Run
@@ -89,7 +91,7 @@ func (r *Request) Refused() bool { return r.Pending() && r.refused }
 func (r *Request) MayBeGranted() bool { return r.Pending() && r.group.busy }
 
 // passes reports whether the slot can become a spare. A slot with a rate cannot, because each start counts.
-func (r *Request) passes() bool { return r.Passes && r.limits.Rate.IsZero() }
+func (r *Request) passes() bool { return r.Passes && !r.counted }
 
 func compareRequests(a, b *Request) int {
 	return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Job, b.Job))

@@ -35,7 +35,7 @@ func (t *Table) reviewSlots(g *group) {
 			continue
 		}
 		g.slots = slices.Delete(g.slots, i, i+1)
-		if !slot.limits.Rate.IsZero() && neverStarts(slot.run) {
+		if slot.counted && neverStarts(slot.run) {
 			g.unused++
 		}
 	}
@@ -117,7 +117,7 @@ func (t *Table) useSpare(g *group, slot *Request) *Request {
 	}
 
 	first := g.requests[0]
-	if first.limits != slot.limits {
+	if g.state.Shared.Apply(first.limits, first.Due) != slot.limits {
 		return nil
 	}
 	mayPass := first.Passes && slot.took < shortRun && t.now.Mono < g.nextYield && lane.SameSlotPriority(first.Since, rival)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
@@ -98,7 +99,7 @@ func (t *Table) groupWrite(g *group) Write {
 		}
 		w.member.Jobs = append(w.member.Jobs, job)
 		w.member.Limit = semaphore.LowerLimit(limit, w.member.Limit)
-		if !slot.limits.Rate.IsZero() && !hasStarted(slot.run) {
+		if slot.counted && !hasStarted(slot.run) {
 			w.member.Pending++
 		}
 	}
@@ -110,7 +111,7 @@ func (t *Table) groupWrite(g *group) Write {
 			budgeted++
 		}
 		if !r.Budgeted || budgeted <= r.Budget(t.conditions.Supply) {
-			w.requests = append(w.requests, semaphore.Request{Job: r.Job, Limits: r.limits, Since: r.Since})
+			w.requests = append(w.requests, semaphore.Request{Job: r.Job, Recurs: r.Recurs, Limits: r.limits, Due: r.Due, Since: r.Since})
 		}
 	}
 	return w
@@ -224,7 +225,7 @@ func (t *Table) handleGroupWrite(w *Write) {
 	for _, r := range w.asked {
 		if slices.Contains(w.granted, r.Job) {
 			i := slices.IndexFunc(w.requests, func(sent semaphore.Request) bool { return sent.Job == r.Job })
-			t.addSlot(r, w.requests[i].Limits)
+			t.addSlot(r, w.requests[i].Limits, w.effectiveLimits(i).Rate)
 		} else if r.stage == pending && r.sent && !r.refused {
 			r.refused = true
 			r.since = t.now.Mono
@@ -233,16 +234,24 @@ func (t *Table) handleGroupWrite(w *Write) {
 	}
 }
 
-// addSlot adds a slot that the store has granted under the given limits. The request may have ended or
-// changed during the write.
-func (t *Table) addSlot(r *Request, limits semaphore.Limits) {
+// effectiveLimits returns the limits that the record has applied to a request of the write.
+func (w *Write) effectiveLimits(i int) semaphore.Limits {
+	return w.stored.Shared.Apply(w.requests[i].Limits, w.requests[i].Due)
+}
+
+// addSlot adds a slot that was requested with the given limits, and granted under the given rate. The
+// request may have ended or changed during the write.
+func (t *Table) addSlot(r *Request, limits semaphore.Limits, rate jobdef.Rate) {
 	g := r.group
 	if r.stage == pending && r.limits == limits {
+		r.counted = !rate.IsZero()
 		t.reserve(r)
 		g.slots = append(g.slots, r)
 		return
 	}
-	g.slots = append(g.slots, &Request{Waiter: r.Waiter, Passes: r.Passes, stage: ended, limits: limits, session: t.session, since: t.now.Mono})
+	g.slots = append(g.slots, &Request{
+		Waiter: r.Waiter, Passes: r.Passes, stage: ended, limits: limits, counted: !rate.IsZero(), session: t.session, since: t.now.Mono,
+	})
 }
 
 // nextPoll returns when the refused requests of a write should be repeated, if no change is announced.
@@ -252,11 +261,11 @@ func (w *Write) nextPoll(now clock.Reading) time.Duration {
 	if len(w.granted) == len(w.requests) {
 		return poll
 	}
-	limits := &w.requests[len(w.granted)].Limits // requests are granted in order
-	if limits.Hold {                             // the end of the hold renews the requests
+	limits := w.effectiveLimits(len(w.granted)) // requests are granted in order
+	if limits.Hold {                            // the end of the hold renews the requests
 		return now.Mono + maxRateSleep
 	}
-	at := w.stored.LogOf(limits).RetryAt(limits.Rate, now.Store)
+	at := w.stored.LogOf(&limits).RetryAt(limits.Rate, now.Store)
 	if at == 0 {
 		return poll
 	}

@@ -94,7 +94,8 @@ func (x *Index) laneOpensAt(ctx context.Context, entry *step.LaneEntry, maintena
 	}
 
 	group, _ := semaphore.Decode(&recs[1]) // an unreadable record blocks nothing
-	at := group.FullUntil(override.Apply(semaphore.OwnLimitsOf(&spec.Job)), x.now)
+	limits := override.Apply(semaphore.OwnLimitsOf(&spec.Job))
+	at := group.FullUntil(group.Shared.Apply(limits, entry.At), x.now)
 	if spec.Ordered {
 		at = max(at, state.ReadyAt())
 	}

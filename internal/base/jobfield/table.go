@@ -180,7 +180,7 @@ var table = []Section{
 		},
 		{
 			Name: "group_rate", Of: Jobs | Tasks, Label: "Group rate limit", Example: `"100/1m"`, Needs: "parking", RunWith: Copied,
-			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. Only jobs and tasks that set a rate count towards it.",
+			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. It also applies to the members of the group that set no rate.",
 			Default: "no limit",
 		},
 		{
