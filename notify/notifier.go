@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/httponce"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -50,7 +51,8 @@ type Notifier struct {
 // [Config.Warnings] to [Config.Logger].
 func New(store core.Store, s *core.Scheduler, config *Config) (*Notifier, error) {
 	n := &Notifier{store: store, s: s, config: *config, client: &http.Client{
-		Timeout: sendTimeout,
+		Timeout:   sendTimeout,
+		Transport: httponce.Transport(),
 		// Do not follow redirects. A redirected POST loses its body but would still count as
 		// delivered.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

@@ -113,7 +113,6 @@ func notifier(t *testing.T, store core.Store, s *core.Scheduler, receivers ...Re
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.client.Transport = &http.Transport{DisableKeepAlives: true} // an idle connection would stop the simulated clock
 	return n
 }
 

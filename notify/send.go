@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/httponce"
 	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/base/notifykey"
 	"github.com/belfry-io/belfry/internal/explain"
@@ -79,9 +80,7 @@ func (n *Notifier) post(ctx context.Context, r *Receiver, m *Message, body []byt
 	if prepare := r.format().prepare; prepare != nil {
 		prepare(req, m)
 	}
-	for k, v := range r.Headers {
-		req.Header.Set(k, v)
-	}
+	httponce.SetHeaders(req, r.Headers)
 	resp, err := n.client.Do(req)
 	if err != nil {
 		if e, ok := errors.AsType[*url.Error](err); ok {
@@ -90,6 +89,9 @@ func (n *Notifier) post(ctx context.Context, r *Receiver, m *Message, body []byt
 		return "", fmt.Errorf("request failed: %w", err)
 	}
 	defer resp.Body.Close()
+	if target := httponce.RedirectTarget(resp); target != "" {
+		return "", fmt.Errorf("the server responded with %s, a redirect to %s; correct the receiver's URL or credentials", resp.Status, target)
+	}
 	respBody, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	answer := strings.TrimSpace(r.redact(resp.Status) + " " + explain.Brief(r.redact(string(respBody))))
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {

@@ -29,8 +29,8 @@
 //
 // # HTTP requests
 //
-// The http handler follows up to 10 redirects, shortens a Retry-After delay to 24 hours, and copies the first
-// 64 KiB of the response body to the output.
+// The http handler follows up to 10 redirects of a GET or HEAD without a body, shortens a Retry-After delay to
+// 24 hours, and copies the first 64 KiB of the response body to the output.
 //
 // After a redirect, another origin receives only the job's headers Accept, Accept-Encoding, Accept-Language,
 // Content-Type and User-Agent, and only if they contain no secret. An upgrade to HTTPS on the default ports

@@ -18,6 +18,7 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/httponce"
 )
 
 // HTTPPayload is the payload of the http handler. It specifies the request to send.
@@ -44,8 +45,8 @@ type HTTPPayload struct {
 	// A secret in the URL is not escaped, and the run fails if it would change the URL's structure.
 	Secrets map[string]string `json:"secrets,omitempty"`
 
-	// FollowRedirects controls whether redirects are followed. If it is false, a redirect is the
-	// final response. The default is true.
+	// FollowRedirects controls whether a GET or HEAD without a body follows redirects. If it is
+	// false, a redirect is the final response. The default is true. No other request follows them.
 	FollowRedirects *bool `json:"follow_redirects,omitempty"`
 
 	// ExpectStatus lists the status codes that mean success. The default is 200 to 299. If the list
@@ -61,7 +62,9 @@ type HTTPPayload struct {
 
 // HTTP is the handler that sends HTTP requests.
 type HTTP struct {
-	// Client sends the requests. If it is nil, the settings of [http.DefaultClient] are used.
+	// Client sends the requests, and may be nil. Each request gets a new connection, because net/http
+	// repeats a request if a reused connection breaks. If you set the client's Transport, do not share
+	// it with other code, whose idle connections the handler would reuse.
 	Client *http.Client
 
 	// Timeout is the time limit for a request if neither the job nor the payload sets a timeout.
@@ -95,7 +98,7 @@ const (
 //   - A 429 or 5xx status is a retryable failure. The retry delay respects the Retry-After header.
 //   - Any other status is a permanent failure.
 //
-// Each request has these headers:
+// Each request has these headers, unless the payload sets them:
 //
 //   - Idempotency-Key is [core.Run.IdempotencyKey], which does not change between retries.
 //   - Fencing-Token is the run's fencing token.
@@ -154,21 +157,24 @@ func (h *HTTP) send(ctx context.Context, run core.Run, p *HTTPPayload, secrets *
 	if err != nil {
 		return err
 	}
-	client := *cmp.Or(h.Client, http.DefaultClient)
+	client := *cmp.Or(h.Client, &http.Client{})
+	if client.Transport == nil {
+		client.Transport = httponce.Transport()
+	}
 	client.CheckRedirect = (&redirectPolicy{payload: p, secrets: secrets, out: out, next: client.CheckRedirect}).check
 	resp, err := client.Do(req)
 	if err != nil {
 		if ctx.Err() != nil {
-			return fmt.Errorf("the HTTP %s request to %s was stopped: %w", req.Method, displayURL(req.URL), context.Cause(ctx))
+			return fmt.Errorf("the HTTP %s request to %s was stopped: %w", req.Method, httponce.Display(req.URL), context.Cause(ctx))
 		}
-		return fmt.Errorf("the HTTP %s request to %s failed: %w", req.Method, displayURL(req.URL), unwrapURLError(err))
+		return fmt.Errorf("the HTTP %s request to %s failed: %w", req.Method, httponce.Display(req.URL), unwrapURLError(err))
 	}
 	defer resp.Body.Close()
 	if err := readBody(out, resp.Body); err != nil {
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
-		return fmt.Errorf("cannot read the response to the HTTP %s request to %s: %w", req.Method, displayURL(req.URL), err)
+		return fmt.Errorf("cannot read the response to the HTTP %s request to %s: %w", req.Method, httponce.Display(req.URL), err)
 	}
 	return responseError(resp, p.ExpectStatus, time.Now())
 }
@@ -236,24 +242,19 @@ func (h *HTTP) request(ctx context.Context, run core.Run, p *HTTPPayload) (*http
 	if err != nil {
 		return nil, payloadError("method", err.Error(), "use a method such as GET or POST")
 	}
+	req.Close = true // leaves no idle connection in a custom transport
 	if contentType != "" {
 		req.Header.Set("Content-Type", contentType)
 	}
 	req.Header.Set("User-Agent", strings.TrimSuffix("belfry/"+h.Version, "/"))
 	propagation.TraceContext{}.Inject(ctx, propagation.HeaderCarrier(req.Header))
-	for k, v := range p.Headers {
-		if strings.EqualFold(k, "Host") {
-			req.Host = v
-			continue
-		}
-		req.Header.Set(k, v)
-	}
 	req.Header.Set("Idempotency-Key", run.IdempotencyKey())
 	req.Header.Set("Fencing-Token", strconv.FormatUint(run.Token, 10))
 	req.Header.Set("Nominal-Time", nominal(&run))
 	if !run.LastSuccess.IsZero() {
 		req.Header.Set("Last-Success-Time", run.LastSuccess.UTC().Format(time.RFC3339Nano))
 	}
+	httponce.SetHeaders(req, p.Headers)
 	return req, checkHeader(req.Header)
 }
 
@@ -278,7 +279,7 @@ func checkHeader(header http.Header) error {
 		if k == "" || strings.ContainsFunc(k, func(r rune) bool { return r <= ' ' || r >= 0x7f || strings.ContainsRune(`()<>@,;:\"/[]?={}`, r) }) {
 			return payloadError("headers", fmt.Sprintf("%q is not a valid header name", k), "use letters, digits and hyphens")
 		}
-		if strings.ContainsFunc(values[0], func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
+		if strings.ContainsFunc(strings.Join(values, ""), func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
 			return payloadError("headers."+k, "the value has a control character", "remove that character")
 		}
 	}
@@ -292,9 +293,13 @@ func responseError(resp *http.Response, expected []int, now time.Time) error {
 	if slices.Contains(expected, code) || len(expected) == 0 && code >= 200 && code <= 299 {
 		return nil
 	}
-	err := fmt.Errorf("the HTTP %s request to %s failed: the server responded with %s", resp.Request.Method, displayURL(resp.Request.URL), resp.Status)
+	err := fmt.Errorf("the HTTP %s request to %s failed: the server responded with %s", resp.Request.Method, httponce.Display(resp.Request.URL), resp.Status)
 	if len(expected) > 0 {
 		err = fmt.Errorf("%w, expected %v", err, expected)
+	}
+	if target := httponce.RedirectTarget(resp); target != "" {
+		err = fmt.Errorf("%w; the redirect to %s was not followed, so correct payload.url or the credentials, "+
+			"or add %d to expect_status if it means success", err, target, code)
 	}
 	if code != http.StatusTooManyRequests && code < 500 {
 		return core.Permanent(err)
@@ -317,9 +322,6 @@ func retryAfter(value string, now time.Time) time.Duration {
 	}
 	return max(0, min(at.Sub(now), maxRetryAfter))
 }
-
-// displayURL formats u without the user info, query and fragment, which may contain secrets.
-func displayURL(u *url.URL) string { return u.Scheme + "://" + u.Host + u.EscapedPath() }
 
 // unwrapURLError removes the *url.Error wrapper, whose message would repeat the full URL.
 func unwrapURLError(err error) error {

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/httponce"
 )
 
 const maxRedirects = 10
 
-// A redirectPolicy decides which redirects a request follows, and which headers and body it may
-// send to their targets.
+// A redirectPolicy decides which redirects a request follows, and which headers it may send to
+// their targets.
 type redirectPolicy struct {
 	payload *HTTPPayload
 	secrets *runSecrets
@@ -28,19 +28,15 @@ type redirectPolicy struct {
 // check implements [http.Client.CheckRedirect].
 func (r *redirectPolicy) check(req *http.Request, via []*http.Request) error {
 	p, resp, last := r.payload, req.Response, via[len(via)-1]
-	fmt.Fprintf(r.out, "belfry: %s %s: %d redirect to %s\n", last.Method, displayURL(last.URL), resp.StatusCode, displayURL(req.URL))
-	if p.FollowRedirects != nil && !*p.FollowRedirects || slices.Contains(p.ExpectStatus, resp.StatusCode) {
+	fmt.Fprintf(r.out, "belfry: %s %s: %d redirect to %s\n", last.Method, httponce.Display(last.URL), resp.StatusCode, httponce.Display(req.URL))
+	if !mayFollow(last) || p.FollowRedirects != nil && !*p.FollowRedirects || slices.Contains(p.ExpectStatus, resp.StatusCode) {
 		return http.ErrUseLastResponse
 	}
-	r.leftOrigin = r.leftOrigin || !sameOrigin(last.URL, req.URL)
-	switch {
-	case resp.StatusCode == http.StatusMovedPermanently && (req.Method != last.Method || last.ContentLength > 0):
-		return core.Permanent(fmt.Errorf("a 301 redirect to %s would turn the request into a GET without a body; set payload.url to the new address", displayURL(req.URL)))
-	case r.leftOrigin && req.ContentLength > 0 && r.secrets.appearIn(string(p.Body)):
-		return core.Permanent(fmt.Errorf("the redirect to %s was not followed, because it would send a secret in the request body to another origin; if you trust that address, use it as payload.url", displayURL(req.URL)))
-	case r.next == nil && len(via) >= maxRedirects:
+	if r.next == nil && len(via) >= maxRedirects {
 		return fmt.Errorf("stopped after %d redirects; check the server for a redirect loop", maxRedirects)
 	}
+	req.Close = last.Close
+	r.leftOrigin = r.leftOrigin || !sameOrigin(last.URL, req.URL)
 	r.stripHeaders(req.Header, via[0].Header)
 	if r.next != nil {
 		if err := r.next(req, via); err != nil {
@@ -51,6 +47,12 @@ func (r *redirectPolicy) check(req *http.Request, via []*http.Request) error {
 	// invalidate the redirect.
 	_, _ = io.Copy(io.Discard, resp.Body)
 	return nil
+}
+
+// mayFollow reports whether a request may follow a redirect. Any other request would lose its method
+// or body, or be sent twice.
+func mayFollow(req *http.Request) bool {
+	return (req.Method == http.MethodGet || req.Method == http.MethodHead) && req.ContentLength == 0
 }
 
 // stripHeaders removes the automatic Referer, which repeats the query. Outside the first origin it

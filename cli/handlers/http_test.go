@@ -29,7 +29,7 @@ func TestHTTPRequest(t *testing.T) {
 		"text": {`{"url":"URL","body":"a\nb"}`, seen{"POST", "a\nb", http.Header{"Content-Type": nil}}},
 		"json": {`{"url":"URL","method":"put","body":{"a":[1]}}`, seen{"PUT", `{"a":[1]}`, http.Header{"Content-Type": {"application/json"}}}},
 		"headers": {
-			`{"url":"URL","headers":{"Content-Type":"text/x","X-A":"b","Idempotency-Key":"mine"},"body":[]}`,
+			`{"url":"URL","headers":{"Content-Type":"text/x","X-A":"b"},"body":[]}`,
 			seen{"POST", "[]", http.Header{"Content-Type": {"text/x"}, "X-A": {"b"}}},
 		},
 		"null": {`{"url":"URL","body":null}`, seen{"GET", "", nil}},

@@ -3,6 +3,8 @@ package handlers
 import (
 	"net/url"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/base/httponce"
 )
 
 // A urlPart is the part of a URL in which a reference to a secret appears.
@@ -133,8 +135,8 @@ func (k *runSecrets) urlForms(address string) []string {
 	for _, s := range k.inURL {
 		part := s.part()
 		isShown := part == partScheme || part == partHost || part == partPath
-		if isShown && !strings.Contains(displayURL(u), s.value) {
-			forms = append(forms, displayURL(u))
+		if isShown && !strings.Contains(httponce.Display(u), s.value) {
+			forms = append(forms, httponce.Display(u))
 		}
 		if !s.splitsAtHost() {
 			continue

@@ -64,14 +64,9 @@ func TestHTTPRedirects(t *testing.T) {
 	})
 	const secretBody = `"body":"${s}","secrets_in":["headers.x-key","body"]`
 	for _, c := range []struct{ path, fields, received, failure string }{
-		{"/same?301", `"body":"b"`, "", "GET without a body"},
-		{"/same?301", `"method":"DELETE"`, "", "GET without a body"},
 		{"/same?301", `"method":"GET"`, "GET [] [***]", ""},
-		{"/same?302", `"body":"b"`, "GET [] [***]", ""},
-		{"/other?303", secretBody, "GET [] []", ""},
-		{"/other?307", `"body":"b"`, "POST [b] []", ""},
-		{"/other?308", secretBody, "", "another origin"},
-		{"/same?308", secretBody, "POST [***] [***]", ""},
+		{"/other?303", `"method":"GET"`, "GET [] []", ""},
+		{"/other?308", secretBody, "", "was not followed"},
 		{"/same?302", `"follow_redirects":false`, "", "responded with 302"},
 		{"/same?302", `"expect_status":[302]`, "", ""},
 		{"/same?302", `"expect_status":[204]`, "GET [] [***]", "expected [204]"},

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/belfry-io/belfry/internal/base/httponce"
 )
 
 const (
@@ -66,7 +68,7 @@ func urlFragments(secret string) []string {
 		return parts
 	}
 	password, _ := u.User.Password()
-	parts = append(parts, displayURL(u), password, u.User.String(), u.RawQuery)
+	parts = append(parts, httponce.Display(u), password, u.User.String(), u.RawQuery)
 	if u.Scheme != "http" && u.Scheme != "https" {
 		return append(parts, u.Query().Get("password"))
 	}

@@ -52,6 +52,7 @@ func rules() []rule {
 		fsync     = "internal/base/fsync"
 		health    = "internal/health"
 		why       = "internal/why"
+		httponce  = "internal/base/httponce"
 		jobfield  = "internal/base/jobfield"
 		jobsyntax = "internal/base/jobsyntax"
 		jsontag   = "internal/base/jsontag"
@@ -126,7 +127,7 @@ func rules() []rule {
 		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}, tests: []string{jobfield}},
 		{dir: "internal/strictjson", own: []string{"core", jsontag}},
 		{dir: operation, own: []string{"core"}},
-		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, why, operation}},
+		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, httponce, why, operation}},
 		{
 			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", collector, verified, watch, jobsyntax},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
@@ -135,12 +136,12 @@ func rules() []rule {
 		{dir: collector, own: []string{"core", health, watch, jobsyntax}, external: []string{promlib}},
 		{dir: watch, own: []string{"core", health}},
 		{
-			dir: "notify", own: []string{"core", cliptext, explain, health, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{"core", cliptext, explain, health, httponce, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
-		{dir: "cli/handlers", own: []string{"core", jsontag, "evidence", jobsyntax, secretref, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
+		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", jobsyntax, secretref, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
 		{
 			dir: "cli/internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},
@@ -157,6 +158,7 @@ func rules() []rule {
 		{dir: expiry, own: []string{"core"}},
 		{dir: "internal/localuser"},
 		{dir: fsync},
+		{dir: httponce},
 		{dir: "internal/base/bytesize"},
 		{dir: membudget, external: []string{"github.com/KimMachineGun/automemlimit"}},
 		{dir: cliptext},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/httponce"
 )
 
 // A StoreError reports that the server responds, but its store does not.
@@ -18,6 +19,8 @@ type StoreError struct{ Err error }
 
 func (e *StoreError) Error() string { return "the store is not responding: " + e.Err.Error() }
 func (e *StoreError) Unwrap() error { return e.Err }
+
+const proxyRemedy = "use the URL of belfry's dashboard, and let a reverse proxy forward " + rpcPath + " without a login page"
 
 // refusal returns the error for a response that is not the result of a call.
 func (c *Client) refusal(method string, resp *http.Response, lost func(error) error) error {
@@ -35,13 +38,15 @@ func (c *Client) refusal(method string, resp *http.Response, lost func(error) er
 	excess, _, named := strings.Cut(p.Detail, rpcPath+method+" ")
 	wrongURL := kind == "not-found" && named && excess != ""
 
-	switch {
+	switch target := httponce.RedirectTarget(resp); {
+	case target != "":
+		e.text = fmt.Sprintf("%s has responded with %s, a redirect to %s; %s", c.URL, resp.Status, target, proxyRemedy)
 	case !ours && resp.StatusCode >= http.StatusInternalServerError:
 		return lost(fmt.Errorf("a proxy has responded with %s", resp.Status))
 	case !ours && resp.StatusCode == http.StatusBadRequest && resp.TLS == nil:
 		e.text = c.URL + " has responded with " + resp.Status + "; the server may expect https://"
 	case !ours:
-		e.text = fmt.Sprintf("%s has responded with %s; use the URL of belfry's dashboard, and let a reverse proxy forward /api/v1/rpc/ without a login page", c.URL, resp.Status)
+		e.text = fmt.Sprintf("%s has responded with %s; %s", c.URL, resp.Status, proxyRemedy)
 	case kind == "no-answer" && strings.Contains(p.Title, "shutting down"):
 		return c.Unreachable(errors.New("the server is shutting down; try again"))
 	case kind == "no-answer":
@@ -55,6 +60,8 @@ func (c *Client) refusal(method string, resp *http.Response, lost func(error) er
 	case kind == "not-found":
 		e.text = c.URL + " runs a version of belfry that lacks this operation; upgrade the server, or use the URL of the store"
 		e.is = append(e.is, errors.ErrUnsupported)
+	case kind == "migrating":
+		e.is = []error{core.ErrMigrating}
 	case kind == "invalid":
 		e.is = []error{core.ErrInvalid}
 	}
