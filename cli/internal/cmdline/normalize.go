@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
@@ -27,6 +28,9 @@ type Invocation struct {
 //
 // For an unknown command or flag, Normalize returns an error that suggests the closest match.
 func Normalize(commands []*cli.Command, args []string) (Invocation, error) {
+	if err := checkEncoding(args); err != nil {
+		return Invocation{}, err
+	}
 	if len(args) > 0 && args[0] == "help" {
 		args = append(slices.Clone(args[1:]), "--help")
 	}
@@ -55,6 +59,16 @@ func Normalize(commands []*cli.Command, args []string) (Invocation, error) {
 		out.Args = append(append(out.Args, "--"), positional...)
 	}
 	return out, nil
+}
+
+// checkEncoding rejects an argument that is not UTF-8, because storing it as JSON would replace its
+// invalid bytes. The error does not quote the argument, which may contain a password.
+func checkEncoding(args []string) error {
+	i := slices.IndexFunc(args, func(arg string) bool { return !utf8.ValidString(arg) })
+	if i < 0 {
+		return nil
+	}
+	return cmdutil.Usagef("argument %d is not UTF-8; use a UTF-8 locale, or convert the text with iconv", i+1)
 }
 
 // versionFlags are aliases for the "version" command.
