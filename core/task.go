@@ -2,14 +2,12 @@ package core
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
@@ -37,7 +35,7 @@ type Task struct {
 	At      time.Time `json:"at,omitzero"` // earliest start; a zero or past time means now
 
 	// Retry is the retry policy. Unlike in a Job, a Max of 0 means [DefaultTaskRetries]. To disable
-	// retries, use [NoTaskRetries].
+	// retries, use [NoTaskRetries]. In JSON, an explicit 0 disables them too.
 	Retry Retry `json:"retry,omitzero"`
 
 	// AtMostOnce disables retries and the repetition of an interrupted attempt.
@@ -203,7 +201,7 @@ func (t *Task) validDefinition(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef
 	case t.AtMostOnce && t.Retry.Max > 0:
 		c.Field("at_most_once", "a task that runs at most once cannot have retries", "remove at_most_once or retry.max")
 	case !t.AtMostOnce && t.Retry.Max < NoTaskRetries:
-		c.Field("retry.max", fmt.Sprintf("%d is out of range", t.Retry.Max), "use -1 for no retries, 0 for the default, or 1 to 1000")
+		c.Field("retry.max", fmt.Sprintf("%d is out of range", t.Retry.Max), "use -1 for no retries, or 1 to 1000")
 	}
 	t.checkDebounce(&c)
 	c.Add(checkStartBeforeDeadline(t.At, t.Deadline))
@@ -240,39 +238,4 @@ func taskSchedule(at time.Time) schedule.Schedule {
 		at = time.Unix(1, 0)
 	}
 	return schedule.At(at)
-}
-
-type plainTask Task
-
-type taskJSON struct {
-	plainTask
-	Timeout   format.DurationText `json:"timeout,omitempty"`
-	Retention format.DurationText `json:"retention,omitempty"`
-	Debounce  format.DurationText `json:"debounce,omitempty"`
-	MaxDelay  format.DurationText `json:"max_delay,omitempty"`
-}
-
-// MarshalJSON encodes the task with durations as strings such as "1m30s".
-func (t Task) MarshalJSON() ([]byte, error) {
-	return json.Marshal(taskJSON{
-		plainTask: plainTask(t),
-		Timeout:   format.DurationText(t.Timeout),
-		Retention: format.DurationText(t.Retention),
-		Debounce:  format.DurationText(t.Debounce),
-		MaxDelay:  format.DurationText(t.MaxDelay),
-	})
-}
-
-// UnmarshalJSON decodes the format written by MarshalJSON. It does not validate the task.
-func (t *Task) UnmarshalJSON(b []byte) error {
-	var v taskJSON
-	if err := json.Unmarshal(b, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the context
-	}
-	*t = Task(v.plainTask)
-	t.Timeout = time.Duration(v.Timeout)
-	t.Retention = time.Duration(v.Retention)
-	t.Debounce = time.Duration(v.Debounce)
-	t.MaxDelay = time.Duration(v.MaxDelay)
-	return nil
 }

@@ -86,9 +86,8 @@ func (q *request) run() (any, error) {
 	var in runBody
 	if err := q.decode(&in); err != nil {
 		// An unknown field is probably a job's parameter, without which the run would use the default.
-		var field *core.FieldError
-		if errors.As(err, &field) && field.Error() == strictjson.UnknownField(field.Field).Error() {
-			field.Remedy = paramsAdvice
+		if e, ok := errors.AsType[*strictjson.Error](err); ok && e.Unknown {
+			e.Remedy = paramsAdvice
 		}
 		return nil, err
 	}

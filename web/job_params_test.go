@@ -27,7 +27,7 @@ func TestRunWithParametersAndFindIt(t *testing.T) {
 		for body, want := range map[string]string{
 			`{"params": {"id": 1.5}}`:             `"field":"params.id"`,
 			`{"params": {"id": null}}`:            "an object, a list or null",
-			`{"params": {"note": "\ud800"}}`:      "invalid UTF-8",
+			`{"params": {"note": "\ud800"}}`:      "invalid surrogate",
 			`{"params": {"other": "a"}}`:          "use id, note",
 			`{"params": ["a"]}`:                   "not an object",
 			`{"params": {"id": 1}, "payload": 1}`: "remove params or payload",

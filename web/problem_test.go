@@ -15,7 +15,7 @@ func TestErrorResponsesAreBounded(t *testing.T) {
 		b := newFixture(t, Options{})
 		long := strings.Repeat("<", 100_000)
 		var manyKeys strings.Builder
-		for i := range maxUnknownFields {
+		for i := range 100 {
 			fmt.Fprintf(&manyKeys, `,"%d%s":1`, i, long[:2000])
 		}
 		for _, c := range []struct {

@@ -3,7 +3,6 @@ package web
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -43,7 +42,7 @@ func (q *request) instant(field string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || t.Year() < 1970 || t.Year() > 9999 {
-		return t, strictjson.InvalidTimestamp(field, strconv.Quote(text))
+		return t, &core.FieldError{Field: field, Problem: strconv.Quote(text) + " is not a valid timestamp", Remedy: strictjson.TimestampRemedy}
 	}
 	return t.UTC(), nil
 }
@@ -97,14 +96,18 @@ func (q *request) decode(v any) error {
 	if err != nil {
 		return err
 	}
-	return decode(data, v)
+	return strictjson.Decode(data, v)
 }
 
 func isObject(data []byte) error {
-	if data[0] != '{' || !json.Valid(data) {
+	if data[0] != '{' {
 		return &core.FieldError{Field: "body", Problem: "the request body is not a JSON object", Remedy: `send an object such as {"name": "value"}`}
 	}
-	return nil
+	err := strictjson.Check(data)
+	if e, ok := errors.AsType[*strictjson.Error](err); ok && e.Field == "" {
+		e.Field = "body"
+	}
+	return err
 }
 
 func decode(data []byte, v any) error {

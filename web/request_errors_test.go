@@ -32,7 +32,13 @@ func TestDecodeErrorsNameTheJSONField(t *testing.T) {
 		`{"retry": 3}`:                         "retry: this field does not accept a JSON number; use a value of type object",
 		`{"retry": {"max": "3"}}`:              "retry.max: this field does not accept a JSON string; use a value of type integer",
 		`{"retry": {"max": 3, "delay": "x"}}`:  `retry.delay: "x" is not a valid duration`,
-		`{"at": 5}`:                            "at: 5 is not a valid timestamp",
+		`{"at": 5}`:                            "at: the value is not a valid timestamp",
+		`{"at": "noon"}`:                       "at: the value is not a valid timestamp",
+		`{"retry": {"tries": 1}}`:              "retry.tries: this is not a known field",
+		`{"retention": "0s"}`:                  "retention: the duration is zero",
+		`{"max_delay": "0s"}`:                  "max_delay: the duration is zero",
+		`{"retry": {"delay": "0s"}}`:           "retry.delay: the duration is zero",
+		`{"retry": {"cap": "0s"}}`:             "retry.cap: the duration is zero",
 	} {
 		for prefix, err := range map[string]error{
 			"":          decode([]byte(task), &core.Task{}),
@@ -91,22 +97,48 @@ func TestNoRouteNamesAGoType(t *testing.T) {
 	})
 }
 
-func TestExplicitZeroRetriesWarn(t *testing.T) {
+func TestOnlyAnOmittedRetryFieldSelectsItsDefault(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
-		for options, want := range map[string]bool{
-			`"retry": {"max": 0}`:                       true,
-			`"retry": {"max": -1}`:                      false,
-			`"retry": {"max": null}`:                    false,
-			`"payload": {"retry": {"max": 0}}`:          false,
-			`"retry": {"max": 0}, "at_most_once": true`: false,
+		for options, want := range map[string]core.Retry{
+			`"retry": {"max": 0}`:                       {},
+			`"retry": {"max": -1}`:                      {},
+			`"retry": {"max": 0}, "at_most_once": true`: {},
+			`"retry": {"max": 2, "jitter": 0}`:          {Max: 2, Jitter: -1},
+			`"retry": {"max": null, "delay": null}`:     {Max: core.DefaultTaskRetries},
+			`"payload": {"retry": {"max": 0}}`:          {Max: core.DefaultTaskRetries},
 		} {
-			task := `{"handler": "work", ` + options + `}`
-			for path, body := range map[string]string{"tasks": task, "task-batches": `{"tasks": [` + task + `]}`} {
-				w := b.send("POST", "/api/v1/"+path, body)
-				if w.Code >= 300 || strings.Contains(w.Body.String(), "use -1 for no retries") != want {
-					t.Errorf("%s: got %d %s, want a warning: %t", body, w.Code, w.Body, want)
+			task := `{"handler": "idle", ` + options + `}`
+			results, _ := b.read("POST", "/api/v1/task-batches", `{"tasks": [`+task+`]}`)["results"].([]any)
+			for _, response := range []map[string]any{b.read("POST", "/api/v1/tasks", task), results[0].(map[string]any)} {
+				stored, err := b.s.Job(t.Context(), response["job"].(string))
+				if err != nil || stored.Retry != want {
+					t.Errorf("%s: got %+v, %v; want %+v", options, stored.Retry, err, want)
+				}
+			}
+		}
+	})
+}
+
+func TestNoRouteAltersItsBody(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		b.put(hourly("ours/job", "work"))
+		for _, r := range routeTable() {
+			if r.in == nil {
+				continue
+			}
+			path, _ := example(&r, "ours", "work")
+			for body, want := range map[string]string{
+				`{"reason": "a", "reason": "b"}`:         "reason: the key appears twice",
+				`{"payload": {"a": [{"b": 1, "b": 2}]}}`: "payload.a[0].b: the key appears twice",
+				"{\"reason\": \"M\xfcller\"}":            "UTF-8",
+				`{"reason": "\ud83d"}`:                   "surrogate",
+			} {
+				if w := b.send(r.method, path, body); w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), want) {
+					t.Errorf("%s %s %q: %d %s", r.method, r.path, body, w.Code, w.Body)
 				}
 			}
 		}

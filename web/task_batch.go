@@ -7,7 +7,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/rpc"
-	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // A batchBody holds the tasks of a batch.
@@ -28,7 +27,6 @@ type batchResult struct {
 	Fire      time.Time `json:"fire,omitzero"`
 	Duplicate bool      `json:"duplicate,omitempty"`
 	Replaced  bool      `json:"replaced,omitempty"`
-	Warning   string    `json:"warning,omitempty"`
 	Error     *problem  `json:"error,omitempty"`
 }
 
@@ -62,7 +60,6 @@ func (q *request) enqueueAll() (any, error) {
 			continue
 		}
 		resp.Results[i] = batchResult{Run: r.String(), Job: r.Job, Fire: r.Fire, Duplicate: r.Duplicate, Replaced: r.Replaced}
-		resp.Results[i].Warning = strictjson.TaskWarning(in.Tasks[i], &tasks[i])
 	}
 	q.task = fmt.Sprintf("(%d of %d tasks)", len(results)-resp.Failed, len(results))
 	return resp, nil

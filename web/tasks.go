@@ -24,8 +24,7 @@ type enqueueResponse struct {
 
 	Duplicate bool `json:"duplicate"` // the task was already stored, and the request changed nothing
 
-	Replaced bool   `json:"replaced,omitempty"` // the request has replaced a debounced task
-	Warning  string `json:"warning,omitempty"`
+	Replaced bool `json:"replaced,omitempty"` // the request has replaced a debounced task
 }
 
 func (a *enqueueResponse) location() (int, string) {
@@ -46,20 +45,12 @@ func (q *request) enqueue() (any, error) {
 	}
 	e, err := q.api.s.Enqueue(q.Context(), t)
 	q.task = cmp.Or(e.Job, core.TaskID(t.Handler, t.ID))
-	return &enqueueResponse{runResponse{e.String(), e.Job, e.Fire}, e.Duplicate, e.Replaced, strictjson.TaskWarning(data, &t)}, err
+	return &enqueueResponse{runResponse{e.String(), e.Job, e.Fire}, e.Duplicate, e.Replaced}, err
 }
-
-// maxUnknownFields is the number of unknown fields that a response names.
-const maxUnknownFields = 100
 
 // decodeTask decodes a task and applies [Options.CheckJob] to it.
 func (q *request) decodeTask(data []byte, t *core.Task) error {
-	var errs []error
-	unknown := strictjson.UnknownTaskFields(strictjson.Members(data))
-	for _, path := range unknown[:min(len(unknown), maxUnknownFields)] {
-		errs = append(errs, strictjson.UnknownField(path))
-	}
-	if err := errors.Join(append(errs, decode(data, t))...); err != nil {
+	if err := strictjson.DecodeTask(data, t); err != nil {
 		return err
 	}
 	return q.api.checkTask(t)

@@ -42,7 +42,7 @@ func TestBatchHasAResultForEachTask(t *testing.T) {
 			}
 		}
 		want := []string{
-			"work~a false false\n", "work~a true false\n", "payload", "x", "work~d false false\n", "work~d false true\n", "body", "handler", "at", "ordered",
+			"work~a false false\n", "work~a true false\n", "payload", "x", "work~d false false\n", "work~d false true\n", "handler", "handler", "at", "ordered",
 		}
 		if !slices.Equal(got, want) || resp.Failed != 6 {
 			t.Errorf("%d failed: %q, want %q", resp.Failed, got, want)

@@ -20,7 +20,7 @@ func Check(job *core.Job) error {
 		return checkHTTP(run)
 	case NameLog:
 		var p LogPayload
-		if err := decode(run, &p); err != nil {
+		if err := decodeWith(run, &p); err != nil {
 			return err
 		}
 		return p.bind(&run)
@@ -33,7 +33,7 @@ func checkExec(run core.Run) error {
 		return err
 	}
 	var p ExecPayload
-	if err := decode(run, &p); err != nil {
+	if err := decodeWith(run, &p); err != nil {
 		return err
 	}
 	if err := p.check(mayBeProgram); err != nil {
@@ -53,7 +53,7 @@ func checkHTTP(run core.Run) error {
 		return err
 	}
 	var p HTTPPayload
-	if err := decode(run, &p); err != nil {
+	if err := decodeWith(run, &p); err != nil {
 		return err
 	}
 	if err := p.bind(&run); err != nil {

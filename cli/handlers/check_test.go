@@ -25,7 +25,7 @@ func TestCheck(t *testing.T) {
 		{"exec", `{"argv": ["/opt/my app/run"]}`, ""},
 		{"exec", `{"argv": ["/opt/run --all"]}`, "payload.argv"},
 		{"log", ``, ""},
-		{"log", `{"level": "LOUD"}`, "payload"},
+		{"log", `{"level": "LOUD"}`, "payload.level"},
 		{"mine", `"anything"`, ""},
 	} {
 		job := &core.Job{ID: "a", Handler: c.handler}
@@ -36,6 +36,19 @@ func TestCheck(t *testing.T) {
 		wrong, _ := errors.AsType[*core.FieldError](err)
 		if wrong == nil && c.field != "" || wrong != nil && wrong.Field != c.field || wrong == nil && err != nil {
 			t.Errorf("%s %s: %v, want field %q", c.handler, c.payload, err, c.field)
+		}
+	}
+}
+
+func TestOnlyNewPayloadsMustBeUnambiguous(t *testing.T) {
+	t.Parallel()
+	for _, payload := range []string{`{"message":"a","message":"b"}`, `{"message":"a","Message":"b"}`, "{\"message\":\"M\xfcller\"}"} {
+		run := aRun(payload)
+		if err := Check(&core.Job{Handler: NameLog, Payload: run.Payload}); !errors.Is(err, core.ErrInvalid) {
+			t.Errorf("%q: the check returned %v", payload, err)
+		}
+		if err := decode(run, &LogPayload{}); err != nil {
+			t.Errorf("%q: a stored payload was rejected: %v", payload, err)
 		}
 	}
 }

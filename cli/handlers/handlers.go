@@ -53,11 +53,9 @@
 package handlers
 
 import (
-	"bytes"
 	"encoding"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
-	"io"
 	"reflect"
 	"slices"
 	"strings"
@@ -65,6 +63,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/jsontag"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // These are the names by which jobs refer to the built-in handlers.
@@ -76,28 +75,27 @@ const (
 )
 
 // decode decodes a run's payload into v. It rejects unknown fields, so that a misspelled setting is
-// not silently ignored.
+// not silently ignored. It accepts duplicate keys and invalid UTF-8, because older releases have stored
+// such payloads. [Check] rejects them in new payloads.
 func decode(run core.Run, v any) error {
+	return decodeWith(run, v, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+}
+
+func decodeWith(run core.Run, v any, options ...jsontext.Options) error {
 	data := run.Payload.Bytes()
 	if len(data) == 0 {
 		return nil
 	}
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.DisallowUnknownFields()
-	err := dec.Decode(v)
-	if err == nil {
-		if _, err = dec.Token(); errors.Is(err, io.EOF) {
-			return nil
-		}
-		return payloadError("", "more than one JSON value", "write one object")
+	e, invalid := errors.AsType[*strictjson.Error](strictjson.Decode(data, v, options...))
+	switch {
+	case !invalid:
+		return nil
+	case e.Unknown:
+		return versionError(&run, e.Field, "the name is not a field of this handler", "use "+strings.Join(fields(v), ", "))
+	case e.Want != nil:
+		return versionError(&run, e.Field, "the value is a JSON "+e.Got, "write "+describeType(e.Want))
 	}
-	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return versionError(&run, e.Field, "the value is a JSON "+e.Value, "write "+describeType(e.Type))
-	}
-	if field, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
-		return versionError(&run, strings.Trim(field, `"`), "the name is not a field of this handler", "use "+strings.Join(fields(v), ", "))
-	}
-	return payloadError("", err.Error(), "write a JSON object")
+	return payloadError(e.Field, e.Problem, e.Remedy)
 }
 
 // describeType describes the Go type t in JSON terms, for use in an error message.

@@ -96,7 +96,7 @@ func TestInvalidPayloads(t *testing.T) {
 		"exec with a NUL":            {exec, `{"argv":["echo","a\u0000b"]}`, "payload.argv.1: the argument has a NUL byte"},
 		"exec with a bad variable":   {exec, `{"argv":["true"],"env":{"A=B":"c"}}`, `payload.env: "A=B" cannot be set`},
 		"exec with no object":        {exec, `["ls"]`, "payload: the value is a JSON array"},
-		"exec with two values":       {exec, `{"argv":["ls"]} {}`, "payload: more than one JSON value"},
+		"exec with two values":       {exec, `{"argv":["ls"]} {}`, "after top-level value"},
 		"exec with no JSON":          {exec, `ls -l`, "payload: "},
 		"http without URL":           {request, `{}`, "payload.url: "},
 		"http with a relative URL":   {request, `{"url":"/x"}`, "payload.url: "},

@@ -125,7 +125,7 @@ func rules() []rule {
 		{dir: "archive", own: []string{"core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
 		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}, tests: []string{jobfield}},
-		{dir: "internal/strictjson", own: []string{"core", jsontag}},
+		{dir: "internal/strictjson", own: []string{"core"}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, httponce, why, operation}},
 		{
@@ -141,7 +141,7 @@ func rules() []rule {
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
-		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", jobsyntax, secretref, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
+		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", "internal/strictjson", jobsyntax, secretref, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
 		{
 			dir: "cli/internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},

@@ -1,9 +1,9 @@
 package strictjson
 
 import (
-	"bytes"
 	"encoding"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"reflect"
 	"strconv"
@@ -13,106 +13,114 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// A fault is a value in a request body that cannot be decoded.
-//
-// Package json describes such a value by Go names, and a type with its own UnmarshalJSON method
-// loses the path altogether. The value is therefore found by decoding each part of the body alone.
-type fault struct {
-	body  reflect.Type
-	path  []string // JSON names and array indexes
-	value json.RawMessage
-	err   error
+// An Error is a mistake in a JSON text. It wraps a [core.FieldError].
+type Error struct {
+	Field   string // the path of the value, such as "days[0].name"; empty for the whole text
+	Problem string
+	Remedy  string
 
-	before, after string // the text that turns a value at path into a whole body
+	Unknown bool // the name is not a field
+
+	// If the value has the wrong type, Got is its JSON type, and Want is the type of the field.
+	Got  string
+	Want reflect.Type
 }
 
-// decodeError returns the field error for data, whose decoding into a value of type body has failed
-// with err.
-func decodeError(data []byte, body reflect.Type, err error) error {
-	f := &fault{body: body, value: data, err: err}
-	for part := f.faultyPart(); part != nil; part = f.faultyPart() {
-		f = part
+func (e *Error) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns the error as a [*core.FieldError].
+func (e *Error) Unwrap() error {
+	field := e.Field
+	if field == "" {
+		field = "JSON"
 	}
-	return f.describe()
+	return &core.FieldError{Field: field, Problem: e.Problem, Remedy: e.Remedy}
 }
 
-// try decodes a body that has only the given value, at the fault's path.
-func (f *fault) try(value string) error {
-	return decodeStrictly([]byte(f.before+value+f.after), reflect.New(f.body).Interface())
-}
-
-// faultyPart returns the first member or element of the fault's value that causes an error on its
-// own. It returns nil if the value is wrong as a whole.
-func (f *fault) faultyPart() *fault {
-	opening := string(f.value[:1])
-	closing, isContainer := map[string]string{"{": "}", "[": "]"}[opening]
-	if !isContainer || f.try(opening+closing) != nil {
-		return nil
+func describe(err error) *Error {
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return describeSyntax(syntax)
 	}
+	if value, ok := errors.AsType[*json.SemanticError](err); ok {
+		return describeValue(value)
+	}
+	return &Error{Problem: err.Error(), Remedy: "correct the value"}
+}
 
-	d := json.NewDecoder(bytes.NewReader(f.value))
-	_, _ = d.Token() // the body is valid JSON, so reading it cannot fail
-	for i := 0; d.More(); i++ {
-		part := &fault{body: f.body, before: f.before + opening, after: closing + f.after}
-		name := strconv.Itoa(i)
-		if opening == "{" {
-			key, _ := d.Token()
-			name, _ = key.(string)
-			quoted, _ := json.Marshal(name) //nolint:errchkjson // a string always encodes
-			part.before += string(quoted) + ":"
+func describeSyntax(err *jsontext.SyntacticError) *Error {
+	e := &Error{Field: fieldPath(err.JSONPointer), Problem: err.Err.Error(), Remedy: "write one valid JSON value in UTF-8"}
+	if errors.Is(err, jsontext.ErrDuplicateName) {
+		e.Problem = "the key appears twice"
+		e.Remedy = "remove one of the values"
+	}
+	return e
+}
+
+func describeValue(err *json.SemanticError) *Error {
+	e := &Error{Field: fieldPath(err.JSONPointer)}
+	own, hasOwn := errors.AsType[*core.FieldError](err.Err)
+	switch {
+	case errors.Is(err, json.ErrUnknownName):
+		e.Unknown = true
+		e.Problem = "this is not a known field"
+		e.Remedy = "remove it"
+	case hasOwn:
+		e.Problem = own.Problem
+		e.Remedy = own.Remedy
+	case err.GoType == reflect.TypeFor[time.Time]():
+		e.Problem = "the value is not a valid timestamp"
+		e.Remedy = TimestampRemedy
+	case kindName(err.JSONKind) == "number" && typeName(err.GoType) == "integer":
+		e.Problem = string(err.JSONValue) + " is not an integer, or is out of range"
+		e.Remedy = "use a whole number in the range of the field"
+	case kindName(err.JSONKind) == typeName(err.GoType) && err.Err != nil:
+		e.Problem = err.Err.Error()
+		e.Remedy = "correct the value"
+	default:
+		e.Got = kindName(err.JSONKind)
+		e.Want = err.GoType
+		e.Problem = "this field does not accept a JSON " + e.Got
+		e.Remedy = "use a value of type " + typeName(e.Want)
+		if isText(e.Want) && e.Want.Kind() == reflect.Int64 {
+			e.Remedy += `, such as "30s" or "1h30m"`
 		}
-		if d.Decode(&part.value) != nil {
-			return nil
+	}
+	return e
+}
+
+// TimestampRemedy is the remedy for an invalid timestamp.
+const TimestampRemedy = "use RFC 3339 format, such as 2026-01-02T03:04:05Z"
+
+// fieldPath converts a pointer such as "/days/0/name" to "days[0].name".
+func fieldPath(pointer jsontext.Pointer) string {
+	var path strings.Builder
+	for token := range pointer.Tokens() {
+		if _, err := strconv.Atoi(token); err == nil {
+			path.WriteString("[" + token + "]")
+		} else {
+			path.WriteString("." + token)
 		}
-		if part.err = part.try(string(part.value)); part.err != nil {
-			part.path = append(part.path, f.path...)
-			part.path = append(part.path, name)
-			return part
-		}
 	}
-	return nil
+	return strings.TrimPrefix(path.String(), ".")
 }
 
-// describe returns the fault as a field error that uses only JSON terms.
-func (f *fault) describe() error {
-	field, goType := jsonPath(f.body, f.path)
-	if goType == reflect.TypeFor[time.Time]() {
-		return InvalidTimestamp(field, string(f.value))
+// kindName names the JSON type of a value.
+func kindName(kind jsontext.Kind) string {
+	switch kind { //nolint:exhaustive // the other kinds do not begin a value
+	case jsontext.KindTrue, jsontext.KindFalse:
+		return "boolean"
+	case jsontext.KindBeginObject:
+		return "object"
+	case jsontext.KindBeginArray:
+		return "array"
 	}
-	if wrong, ok := errors.AsType[*core.FieldError](f.err); ok {
-		return &core.FieldError{Field: field, Problem: wrong.Problem, Remedy: wrong.Remedy}
-	}
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](f.err); ok {
-		return wrongType(field, wrong, goType)
-	}
-	if strings.Contains(f.err.Error(), "unknown field ") {
-		return UnknownField(field)
-	}
-	return &core.FieldError{Field: field, Problem: strings.TrimPrefix(f.err.Error(), "json: "), Remedy: "see api/v1/openapi.json for the format"}
+	return kind.String()
 }
 
-// wrongType describes a value of the wrong JSON type for a field of type goType, which may be nil.
-func wrongType(field string, wrong *json.UnmarshalTypeError, goType reflect.Type) error {
-	want := jsonTypeOf(wrong.Type)
-	if number, ok := strings.CutPrefix(wrong.Value, "number "); ok {
-		return &core.FieldError{Field: field, Problem: number + " is not an integer, or is out of range", Remedy: "use a whole number in the range of the field"}
-	}
-	got := wrong.Value
-	if got == "bool" {
-		got = "boolean"
-	}
-	if goType == reflect.TypeFor[time.Duration]() {
-		want += `, such as "30s" or "1h30m"`
-	}
-	return &core.FieldError{Field: field, Problem: "this field does not accept a JSON " + got, Remedy: "use a value of type " + want}
-}
-
-// jsonTypeOf names the JSON type that a client must send for a Go type.
-func jsonTypeOf(t reflect.Type) string {
+// typeName names the JSON type that a client must send for a Go type.
+func typeName(t reflect.Type) string {
 	switch zero := reflect.Zero(t); {
-	case t.Kind() == reflect.Pointer:
-		return jsonTypeOf(t.Elem())
-	case t.Kind() == reflect.String, reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
+	case t.Kind() == reflect.String, isText(t):
 		return "string"
 	case t.Kind() == reflect.Bool:
 		return "boolean"
@@ -126,12 +134,6 @@ func jsonTypeOf(t reflect.Type) string {
 	return "object"
 }
 
-// UnknownField returns the error for a member that the type does not have.
-func UnknownField(name string) error {
-	return &core.FieldError{Field: name, Problem: "this is not a known field", Remedy: "remove it"}
-}
-
-// InvalidTimestamp returns the error for a value that is not in RFC 3339 format.
-func InvalidTimestamp(field, quoted string) error {
-	return &core.FieldError{Field: field, Problem: quoted + " is not a valid timestamp", Remedy: "use RFC 3339 format, such as 2026-01-02T03:04:05Z"}
+func isText(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
 }

@@ -1,11 +1,11 @@
 package cmdutil
 
 import (
-	"bytes"
-	"encoding/json"
+	"errors"
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // maxPayloadFile limits how many bytes of a payload file are read. Package core enforces a lower
@@ -29,9 +29,9 @@ func (env *Env) ReadPayload(text string) (core.Payload, error) {
 		}
 		data = read
 	}
-	var compact bytes.Buffer
-	if err := json.Compact(&compact, data); err != nil {
-		return core.Payload{}, Usagef("--payload: invalid JSON: %w; use '{\"key\":\"value\"}', @FILE, or \"-\" for standard input", err)
+	if e, invalid := errors.AsType[*strictjson.Error](strictjson.Check(data)); invalid {
+		problem := strings.TrimPrefix(e.Field+": "+e.Problem, ": ")
+		return core.Payload{}, Usagef("--payload: invalid JSON: %s; use '{\"key\":\"value\"}', @FILE, or \"-\" for standard input", problem)
 	}
-	return core.RawJSON(compact.Bytes()), nil
+	return core.RawJSON(data), nil
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/rpc"
 )
 
@@ -38,9 +37,6 @@ func runBatch(env *cmdutil.Env, c *cli.Context, flags *core.Task) error {
 	count, err := file.check(in)
 	if err != nil {
 		return cmdutil.Usagef("%w\nno task was enqueued", err)
-	}
-	if file.warning != "" {
-		fmt.Fprintln(env.Stderr, "warning:", explain.Printable(file.warning))
 	}
 	checked, err := in.Replay()
 	if err != nil {

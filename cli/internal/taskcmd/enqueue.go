@@ -120,8 +120,8 @@ func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
 	if c.IsSet("id") && task.ID == "" { // an unset shell variable must not silently disable deduplication
 		return task, cmdutil.Usagef("--id: the ID is empty; give an ID, or omit the flag")
 	}
-	if c.IsSet("retry-max") && task.Retry.Max == 0 {
-		task.Retry.Max = core.NoTaskRetries // in a Task, 0 selects the default
+	if err := applyZeros(c, &task); err != nil {
+		return task, err
 	}
 	if err := setWork(env, c, &task); err != nil {
 		return task, err
@@ -132,6 +132,22 @@ func newTask(env *cmdutil.Env, c *cli.Context) (core.Task, error) {
 		badPayload = checkPayload(&task)
 	}
 	return task, errors.Join(badFlags, badLabels, cmdutil.WithFlagNames(c, badPayload))
+}
+
+// applyZeros gives a flag of 0 the meaning that it has in JSON. In a Task, it would select the default.
+func applyZeros(c *cli.Context, task *core.Task) error {
+	if c.IsSet("retry-max") && task.Retry.Max == 0 {
+		task.Retry.Max = core.NoTaskRetries
+	}
+	if c.IsSet("retry-jitter") && task.Retry.Jitter == 0 {
+		task.Retry.Jitter = -1
+	}
+	for _, flag := range []string{"retry-delay", "retry-cap", "retention", "max-delay"} {
+		if c.IsSet(flag) && c.Duration(flag) == 0 {
+			return cmdutil.Usagef("--%s: the duration is zero; use a positive duration, or omit the flag for the default", flag)
+		}
+	}
+	return nil
 }
 
 // setWork sets the task's handler and payload.

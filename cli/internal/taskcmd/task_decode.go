@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"strconv"
 	"strings"
@@ -57,25 +58,35 @@ func merge(defaults, members map[string]json.RawMessage) map[string]any {
 		if name != "payload" {
 			value = zeroFraction.ReplaceAll(value, []byte("$1"))
 		}
-		if !isOmitted(value) {
+		if !isOmitted(value) || merged[name] == nil { // keeps an unknown name for the decoder to reject
 			merged[name] = value
 		}
 	}
-	for _, name := range []string{"retry", "labels"} {
-		if object := strictjson.Members(members[name]); object != nil {
-			merged[name] = merge(strictjson.Members(defaults[name]), object)
-		}
+	if retry := membersOf(members["retry"]); retry != nil {
+		merged["retry"] = merge(membersOf(defaults["retry"]), retry)
+	}
+	if labels := membersOf(members["labels"]); labels != nil {
+		maps.DeleteFunc(labels, func(_ string, value json.RawMessage) bool { return isOmitted(value) })
+		merged["labels"] = merge(membersOf(defaults["labels"]), labels)
 	}
 	return merged
 }
 
+// membersOf returns the members of a JSON object, or nil for any other value.
+func membersOf(value json.RawMessage) (members map[string]json.RawMessage) {
+	if value == nil || strictjson.Decode(value, &members) != nil {
+		return nil
+	}
+	return members
+}
+
 // decodeTask decodes and checks one task.
 func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ error) {
-	members := strictjson.Members(value)
-	if members == nil {
+	if value.Kind() != '{' {
 		return task, errors.New("the value is not an object; " + objectRemedy)
 	}
-	if err := checkNames(members); err != nil {
+	var members map[string]json.RawMessage
+	if err := strictjson.Decode(value, &members); err != nil {
 		return task, err
 	}
 	if string(members["id"]) == `""` { // an empty variable must not silently disable deduplication
@@ -92,8 +103,8 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 	if err := e.Encode(merge(d.members, members)); err != nil {
 		return task, fmt.Errorf("apply the defaults: %w", err)
 	}
-	if err := strictjson.Decode(data.Bytes(), &task); err != nil {
-		return task, err
+	if err := strictjson.DecodeTask(data.Bytes(), &task); err != nil {
+		return task, withFieldNames(err)
 	}
 	if isOmitted(members["payload"]) {
 		task.Payload = d.payload
@@ -128,15 +139,15 @@ func checkPayload(task *core.Task) error {
 	return handlers.Check(new(task.Job()))
 }
 
-// checkNames rejects a member that is not a field of a task.
-func checkNames(members map[string]json.RawMessage) error {
-	unknown := strictjson.UnknownTaskFields(members)
-	if len(unknown) == 0 {
-		return nil
+// withFieldNames lists the fields of a task if err is about an unknown field.
+func withFieldNames(err error) error {
+	e, ok := errors.AsType[*strictjson.Error](err)
+	if !ok || !e.Unknown {
+		return err
 	}
 	var names []string
 	for _, f := range jobfield.All(jobfield.Tasks) {
 		names = append(names, f.Name)
 	}
-	return fmt.Errorf("%q is not a field of a task; use one of %s, and put the handler's data in payload", unknown[0], strings.Join(names, ", "))
+	return fmt.Errorf("%q is not a field of a task; use one of %s, and put the handler's data in payload", e.Field, strings.Join(names, ", "))
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/textfile"
-	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // maxTaskFile is the size limit of --file.
@@ -18,7 +17,6 @@ const maxTaskFile = 256 << 20
 type taskFile struct {
 	name     string
 	defaults *taskDefaults
-	warning  string // set by check, for the first line that has one
 }
 
 // A taskLine is one task of a file, or the reason why it is malformed.
@@ -67,20 +65,9 @@ func (f *taskFile) check(in io.Reader) (count int, _ error) {
 		if t.err != nil {
 			invalid.add(t.line, t.err)
 		}
-		f.noteWarning(&t)
 		count++
 	}
 	return count, invalid.err()
-}
-
-// noteWarning keeps the warning of a line, unless an earlier line had a warning.
-func (f *taskFile) noteWarning(t *taskLine) {
-	if f.warning != "" {
-		return
-	}
-	if warning := strictjson.TaskWarning(t.text, &t.task); warning != "" {
-		f.warning = fmt.Sprintf("%s, line %d: %s", f.name, t.line, warning)
-	}
 }
 
 // maxLineErrors is the number of lines whose errors a command reports.

@@ -59,25 +59,30 @@ func TestLinesReplaceTheDefaults(t *testing.T) {
 func TestMalformedTaskFiles(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"{}\nnull":                 "line 2: the value is not an object",
-		"{}\n}\n{}":                "line 2: unexpected text",
-		"[{}]\n{}":                 "line 2: unexpected text",
-		"[{},\n{}":                 "line 2: the array does not end",
-		`{"retry": {"tries": 1}}`:  `"retry.tries" is not a field`,
-		`{"id": 7}`:                "id: this field does not accept a JSON number; use a value of type string",
-		`{"id": ""}`:               "id: the ID is empty",
-		`{"priority": "3"}`:        "priority: this field does not accept a JSON string; use a value of type integer",
-		`{"at": "01/02/2099"}`:     "line 1: at: ",
-		`{"deadline": 1700000000}`: "deadline: the time is not a string",
-		`{"handler": ""}`:          "handler: the name is missing",
-		`{"handler": "http"}`:      "payload",
-		strings.Repeat("1\n", 25):  "and 15 more",
-		"[{},\n":                   "line 2: the array does not end",
-		"{}\n\n{\n\"id\"":          "line 3: invalid JSON",
-		"{}\n\xe9":                 "line 2 is not UTF-8",
-		`{"priority": 3.5}`:        "priority: 3.5 is not an integer",
-		`{"retry": 3}`:             "retry: this field does not accept",
-		`{"tries": null}`:          `"tries" is not a field`,
+		"{}\nnull":                   "line 2: the value is not an object",
+		"{}\n}\n{}":                  "line 2: unexpected text",
+		"[{}]\n{}":                   "line 2: unexpected text",
+		"[{},\n{}":                   "line 2: the array does not end",
+		`{"retry": {"tries": 1}}`:    `"retry.tries" is not a field`,
+		`{"id": 7}`:                  "id: this field does not accept a JSON number; use a value of type string",
+		`{"id": ""}`:                 "id: the ID is empty",
+		`{"priority": "3"}`:          "priority: this field does not accept a JSON string; use a value of type integer",
+		`{"at": "01/02/2099"}`:       "line 1: at: ",
+		`{"deadline": 1700000000}`:   "deadline: the time is not a string",
+		`{"handler": ""}`:            "handler: the name is missing",
+		`{"handler": "http"}`:        "payload",
+		strings.Repeat("1\n", 25):    "and 15 more",
+		"[{},\n":                     "line 2: the array does not end",
+		"{}\n\n{\n\"id\"":            "line 3: invalid JSON",
+		"{}\n\xe9":                   "line 2 is not UTF-8",
+		`{"priority": 3.5}`:          "priority: 3.5 is not an integer",
+		`{"retry": 3}`:               "retry: this field does not accept",
+		`{"Payload": 1}`:             `"Payload" is not a field`,
+		`{"id": "a", "id": "b"}`:     "id: the key appears twice",
+		`{"payload": {"a":1,"a":2}}`: "payload.a: the key appears twice",
+		`{"id": "\ud83d"}`:           "surrogate",
+		`{"retention": "0s"}`:        "retention: the duration is zero",
+		`{"tries": null}`:            `"tries" is not a field`,
 
 		strings.Repeat("{}\r\n", 3000) + "1":  "line 3001: the value is not an object",
 		"{}\n\"" + strings.Repeat("a", 9<<20): "line 2: the task is larger than 8 MiB",
@@ -139,12 +144,13 @@ func TestCheckAgreesWithEnqueue(t *testing.T) {
 	}
 }
 
-func TestExplicitZeroRetriesWarn(t *testing.T) {
+func TestZeroMeansNone(t *testing.T) {
 	t.Parallel()
-	file := fileWith(t, core.Task{Handler: "mail"})
-	_, err := file.check(strings.NewReader("{}\n" + `{"retry": {"max": 0.0}}`))
-	if err != nil || !strings.HasPrefix(file.warning, "f, line 2: retry.max is 0") {
-		t.Errorf("got the warning %q, and %v", file.warning, err)
+	flags := core.Task{Handler: "mail", Retry: core.Retry{Max: 5, Jitter: 0.5}}
+	for _, line := range []string{`{"retry": {"max": 0, "jitter": 0}}`, `{"retry": {"max": 0.0, "jitter": 0.0}}`} {
+		if got := readTasks(t, flags, line)[0].task.Job().Retry; got != (core.Retry{Jitter: -1}) {
+			t.Errorf("%s: got %+v", line, got)
+		}
 	}
 }
 

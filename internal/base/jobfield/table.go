@@ -100,7 +100,7 @@ var table = []Section{
 			Help:        "The maximum {number} of [retries](../guides/policies.md#retries-and-backoff) after a failure or timeout.",
 			Default:     "0",
 			Common:      true,
-			TaskHelp:    "The maximum {number} of retries after a failure or timeout, or -1 for none. On the command line, 0 also means none. In Go and JSON, 0 selects the default.",
+			TaskHelp:    "The maximum {number} of retries after a failure or timeout, or 0 for none. In Go, where 0 is an unset field, use `core.NoTaskRetries`.",
 			TaskDefault: "20, spread over about 12 hours",
 		},
 		{
@@ -115,8 +115,9 @@ var table = []Section{
 		},
 		{
 			Name: "retry.jitter", Of: Jobs | Tasks, Label: "Retry jitter", Example: `0.25`, Needs: Nothing, RunWith: Copied,
-			Help:    "The {fraction} by which each retry delay can vary, at most 1. A value of 0 selects the default, and -1 switches jitter off.",
-			Default: "0.1",
+			Help:     "The {fraction} by which each retry delay can vary, at most 1. A value of 0 selects the default, and -1 switches jitter off.",
+			Default:  "0.1",
+			TaskHelp: "The {fraction} by which each retry delay can vary, from 0 to 1. In Go, where 0 is an unset field, use -1 for no jitter.",
 		},
 		{
 			Name: "recover", Of: Jobs, Label: "If its pod dies", Example: `"rerun"`, Needs: Nothing, RunWith: Copied,
