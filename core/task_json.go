@@ -34,7 +34,7 @@ func (t Task) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON decodes the format written by MarshalJSON. It does not validate the task.
 //
 // Only an omitted or null field selects a default. A retry.max or retry.jitter of 0 means none, and a
-// retry.delay, retry.cap, retention or max_delay of zero is an error.
+// retry.delay, retry.cap, retention, max_delay or group's limit of zero is an error.
 func (t *Task) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, t) //nolint:wrapcheck // the caller adds the context
 }
@@ -43,16 +43,26 @@ func (t *Task) UnmarshalJSON(b []byte) error {
 func (t *Task) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	var v struct {
 		plainTask
-		Retry     writtenRetry        `json:"retry"`
-		Timeout   format.DurationText `json:"timeout"`
-		Retention nonzeroDuration     `json:"retention"`
-		Debounce  format.DurationText `json:"debounce"`
-		MaxDelay  nonzeroDuration     `json:"max_delay"`
+		GroupLimit *int                `json:"group_limit"`
+		Retry      writtenRetry        `json:"retry"`
+		Timeout    format.DurationText `json:"timeout"`
+		Retention  nonzeroDuration     `json:"retention"`
+		Debounce   format.DurationText `json:"debounce"`
+		MaxDelay   nonzeroDuration     `json:"max_delay"`
 	}
 	if err := jsonv2.UnmarshalDecode(dec, &v); err != nil {
 		return err //nolint:wrapcheck // the caller adds the context
 	}
 	*t = Task(v.plainTask)
+	if v.GroupLimit != nil {
+		t.GroupLimit = *v.GroupLimit
+		if t.GroupLimit == 0 && t.Group != "" {
+			return &jsonv2.SemanticError{
+				JSONPointer: dec.StackPointer().AppendToken("group_limit"),
+				Err:         &FieldError{Field: "group_limit", Problem: "the limit is zero", Remedy: "use a positive limit, or omit the field for the default"},
+			}
+		}
+	}
 	t.Retry = Retry{
 		Max:    valueOrNone(v.Retry.Max, NoTaskRetries),
 		Delay:  time.Duration(v.Retry.Delay),

@@ -36,6 +36,7 @@ func TestDecodeErrorsNameTheJSONField(t *testing.T) {
 		`{"at": "noon"}`:                       "at: the value is not a valid timestamp",
 		`{"retry": {"tries": 1}}`:              "retry.tries: this is not a known field",
 		`{"retention": "0s"}`:                  "retention: the duration is zero",
+		`{"group":"g","group_limit":0}`:        "group_limit: the limit is zero",
 		`{"max_delay": "0s"}`:                  "max_delay: the duration is zero",
 		`{"retry": {"delay": "0s"}}`:           "retry.delay: the duration is zero",
 		`{"retry": {"cap": "0s"}}`:             "retry.cap: the duration is zero",
