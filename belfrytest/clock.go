@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/base/lanewait"
 )
 
@@ -144,8 +145,8 @@ func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 }
 
 // Scheduled returns the triggers that will become due within the given duration. The result is
-// sorted by fire time and omits paused and finished jobs. Scheduled does not advance the clock or
-// run anything.
+// sorted by fire time, and respects pauses, skips and [core.Job.MaxRuns]. Scheduled does not advance
+// the clock or run anything.
 //
 // A job with a [core.AfterCompletion] schedule contributes only its next fire time, and nothing while
 // it runs. Runs that upstream jobs trigger are not included.
@@ -157,13 +158,7 @@ func (c *Cluster) Scheduled(within time.Duration) []core.Trigger {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		if job.Paused != nil || job.Finished {
-			continue
-		}
-		if job.Schedule.CompletionInterval() != 0 && !job.Next.IsZero() && !job.Next.After(end) {
-			due = append(due, core.Trigger{Job: job.ID, Fire: job.Next})
-		}
-		for fire := range job.FireTimes(time.Now()) {
+		for fire := range explain.Upcoming(&job, time.Now().Add(time.Microsecond)) {
 			if fire.After(end) {
 				break
 			}

@@ -77,3 +77,24 @@ func TestAfterCompletionShowsItsOneFireTime(t *testing.T) {
 		b.want(http.StatusUnprocessableEntity, `"field":"overlap"`, "PATCH", "jobs/a", `{"overlap": "queue"}`)
 	})
 }
+
+func TestEveryViewEndsAtMaxRuns(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		b := newFixture(t, Options{})
+		b.read("PUT", "/api/v1/jobs/a", `{"handler": "work", "schedule": "cron 0 * * * * UTC", "max_runs": 3}`)
+		b.read("POST", "/api/v1/jobs/a/skips", `{}`)
+		for left := 3; left >= 0; left-- {
+			time.Sleep(time.Hour + time.Minute)
+			if ahead := b.read("GET", "/api/v1/jobs/a", "")["ahead"].([]any); len(ahead) != left {
+				t.Errorf("the job lists %v, want %d fire times", ahead, left)
+			}
+			day := b.send("GET", "/api/v1/day?from=2000-01-01T00:00:00Z", "").Body.String()
+			if n := strings.Count(day, `"kind":"ahead"`); n != left {
+				t.Errorf("the timeline has %d upcoming fire times, want %d", n, left)
+			}
+			b.want(http.StatusOK, `"total":1`, "GET", "day/2000-01-01T04:00:00Z", "")
+			b.want(http.StatusOK, `"total":0`, "GET", "day/2000-01-01T05:00:00Z", "")
+		}
+	})
+}

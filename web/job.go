@@ -94,7 +94,7 @@ func (q *request) job() (any, error) {
 	a := &jobResponse{
 		ID: j.ID, Words: wordsOf(&j), Caution: j.Schedule.Caution(), Zone: zoneOf(j.Schedule), Health: x.Health(&j),
 		Pending: orEmpty(j.Pending), Recent: orEmpty(j.Recent), Fills: orEmpty(j.Fills), Counts: j.Counts,
-		Ahead: aheadOf(&j, x.Now), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
+		Ahead: explain.NextFireTimes(&j, shownAhead), Off: []explain.FireTime{}, Next: j.Next, Paused: j.Paused, Source: j.Source, Acts: orEmpty(j.Acts), Defined: j.Defined,
 		Skips: j.Progress.Skips, Downstream: j.Downstream, PodFailure: j.PodFailure, Upstream: x.upstream[j.ID], Census: x.censusNote(),
 		Join: j.Join, AfterCompletion: afterCompletion(j.Schedule), AwaitsCompletion: explain.AwaitsCompletion(&j), Checkpoint: j.Checkpoint,
 		TaskState: j.TaskState(x.Now), Streak: j.FailureStreak, IrregularFailures: j.IrregularFailures,
@@ -127,21 +127,6 @@ func (q *request) job() (any, error) {
 	a.Definition = &j.Job
 	a.ETag, err = etag(&j.Job)
 	return a, err
-}
-
-// aheadOf returns the job's next fire times, starting with an overdue one if there is any.
-func aheadOf(j *core.JobStatus, now time.Time) []explain.FireTime {
-	if j.Problem != "" || j.Finished || j.Paused != nil && j.Paused.Until.IsZero() {
-		return []explain.FireTime{}
-	}
-	from := now
-	if !j.Next.IsZero() {
-		from = j.Next.Add(-time.Millisecond) // Next may be overdue, or may follow skipped fire times
-	}
-	if j.Paused != nil {
-		from = j.Paused.Until.Add(-time.Millisecond)
-	}
-	return explain.FormatFireTimes(&j.Job, knownFireTimes(j, from), shownAhead)
 }
 
 // etag returns the ETag of a job definition or a calendar. Runs and outcomes do not affect a job's

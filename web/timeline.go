@@ -250,20 +250,10 @@ func (l *lane) add(j *core.JobStatus, o *core.Outcome, gaps []gap) {
 // addUpcoming adds markers for the job's future fire times.
 func (x *snapshot) addUpcoming(l *lane, p period) {
 	l.Signs = orEmpty(l.Signs)
-	j := &x.Jobs[l.at]
-	if l.Steady || j.Problem != "" || j.Paused != nil && j.Paused.Until.IsZero() {
+	if l.Steady {
 		return
 	}
-	after := x.Now
-	if j.Paused != nil {
-		after = j.Paused.Until
-	} else if j.Next.After(after) {
-		after = j.Next.Add(-time.Millisecond) // earlier fire times were skipped
-	}
-	if after.Before(p.from) {
-		after = p.from
-	}
-	for t := range knownFireTimes(j, after) {
+	for t := range explain.Upcoming(&x.Jobs[l.at], explain.Later(x.Now, p.from).Add(time.Microsecond)) {
 		if !t.Before(p.to) {
 			return
 		}

@@ -44,11 +44,29 @@ func (x *snapshot) eachDue(j *core.JobStatus, p period, scheduled []time.Time, v
 			visit(t)
 		}
 	}
+	end := x.scheduleEnd(j, p)
 	for _, t := range scheduled {
-		if !t.Before(start) && !pausedAt(j.Paused, t) {
+		if !t.Before(start) && !t.After(end) && !pausedAt(j.Paused, t) && explain.SkipAt(j, t) == nil {
 			visit(t)
 		}
 	}
+}
+
+// scheduleEnd returns the time after which MaxRuns leaves the job no fire times in p.
+func (x *snapshot) scheduleEnd(j *core.JobStatus, p period) (end time.Time) {
+	if j.MaxRuns == 0 {
+		return p.to
+	}
+	for _, t := range x.recordedIn(j, period{p.from, x.Now}) {
+		end = t
+	}
+	for t := range explain.Upcoming(j, p.from) {
+		if !t.Before(p.to) {
+			return p.to
+		}
+		end = t
+	}
+	return end
 }
 
 // recordedIn returns the scheduled fire times in p that have an outcome or a live run, in order.
@@ -69,5 +87,5 @@ func (x *snapshot) recordedIn(j *core.JobStatus, p period) (times []time.Time) {
 }
 
 func pausedAt(pause *core.Paused, t time.Time) bool {
-	return pause != nil && !t.Before(pause.Since) && (pause.Until.IsZero() || !t.After(pause.Until))
+	return pause != nil && !t.Before(pause.Since) && (pause.Until.IsZero() || t.Before(pause.Until))
 }

@@ -112,6 +112,7 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 		default:
 			a.stored = true
 			a.storedNext = status.Next
+			a.storedRuns = status.Progress.Runs
 			a.Findings = joblinks.NewChecker(s).CheckJoinsOf(ctx, &status.Job, job)
 			a.Fields, err = changesOf(&status.Job, job)
 			return err

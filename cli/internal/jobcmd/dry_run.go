@@ -28,7 +28,11 @@ func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Jo
 	}
 	a.Change = map[string]string{"updated": "would be updated", "created": "would be created", "put": "would be put"}[a.Change]
 	a.describe(c, job, time.Time{})
-	a.Next = explain.FormatFireTimes(job, job.FireTimes(from), dryTimes)
+	shown := dryTimes
+	if job.MaxRuns > 0 {
+		shown = min(shown, max(0, job.MaxRuns-a.storedRuns))
+	}
+	a.Next = explain.FormatFireTimes(job, job.FireTimes(from), shown)
 	if next := a.completionFire(job, from); !next.IsZero() {
 		a.Next = append(a.Next, explain.FormatFireTime(job, next))
 	}

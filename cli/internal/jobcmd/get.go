@@ -112,15 +112,7 @@ type nextTimes struct {
 	List []explain.FireTime `json:"next_times"`
 }
 
-func timesOf(s *core.JobStatus) nextTimes {
-	if s.Next.IsZero() {
-		return nextTimes{[]explain.FireTime{}}
-	}
-	if s.Schedule.CompletionInterval() != 0 {
-		return nextTimes{[]explain.FireTime{explain.FormatFireTime(&s.Job, s.Next)}}
-	}
-	return nextTimes{explain.FormatFireTimes(&s.Job, s.FireTimes(s.Next.Add(-time.Microsecond)), shownTimes)}
-}
+func timesOf(s *core.JobStatus) nextTimes { return nextTimes{explain.NextFireTimes(s, shownTimes)} }
 
 // shownTimes is the number of upcoming fire times to show.
 const shownTimes = 3
@@ -237,21 +229,19 @@ func lastRunRows(w io.Writer, s *core.JobStatus, details *jobDetails) {
 	}
 }
 
-// nextRows writes the next fire times, or the reason that there are none. It writes only one for a
-// job with max_runs, because the number of remaining fire times is not known in advance.
+// nextRows writes the next fire times, or the reason that there are none.
 func nextRows(w io.Writer, s *core.JobStatus) {
-	if s.Next.IsZero() {
+	times := timesOf(s).List
+	if s.Next.IsZero() || len(times) == 0 {
 		output.Row(w, "next", jobtext.NextFire(s))
-		return
+	} else {
+		jobtext.TimeRow(w, times[0], "next")
+		times = times[1:]
 	}
-	jobtext.TimeRow(w, explain.FormatFireTime(&s.Job, s.Next), "next")
-	if s.MaxRuns > 0 {
-		return
-	}
-	if interval := s.Schedule.CompletionInterval(); interval != 0 {
+	if interval := s.Schedule.CompletionInterval(); interval != 0 && !s.Next.IsZero() && s.MaxRuns == 0 {
 		output.Row(w, "then", timetext.Short(interval)+" after each run ends")
 	}
-	for _, t := range explain.FormatFireTimes(&s.Job, s.FireTimes(s.Next), shownTimes-1) {
+	for _, t := range times {
 		jobtext.TimeRow(w, t, "then")
 	}
 }

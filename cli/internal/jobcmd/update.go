@@ -62,6 +62,7 @@ type redefinition struct {
 
 	old        *core.Job // the definition before the change, if it is known
 	storedNext time.Time // for a dry run, the next fire time of the stored job
+	storedRuns int       // for a dry run, the stored job's runs that count towards MaxRuns
 
 	stored bool   // whether the job already existed
 	why    string // the next fire time as text, or the reason that there is none
@@ -111,6 +112,7 @@ func runUpdate(env *cmdutil.Env, c *cli.Context, definition []cli.Flag) error {
 				return cmdutil.WithFlagNames(c, err)
 			}
 			result.storedNext = status.Next
+			result.storedRuns = status.Progress.Runs
 			result.Findings = joblinks.NewChecker(s).CheckJoinsOf(ctx, result.old, &status.Job)
 			return printDryRun(env, c, &result, &status.Job)
 		}
