@@ -73,6 +73,9 @@ func (m *Move) OriginOrZero() clock.Micros {
 // Active reports whether the store has an unfinished move, in any role.
 func (m *Move) Active() bool { return m != nil && m.Finished == 0 }
 
+// OnStandby reports whether the store waits for a migration or a restore that has not begun.
+func (m *Move) OnStandby() bool { return m.Active() && m.Role == RoleStandby }
+
 // Outgoing reports whether the store is the source of the move, which may have finished.
 func (m *Move) Outgoing() bool { return m != nil && m.Role == RoleSource }
 
@@ -84,6 +87,9 @@ func (m *Move) Incoming() bool { return m.Active() && m.Role != RoleSource }
 
 // AwaitsShared reports whether another store's holds, cordons and tokens have yet to arrive.
 func (m *Move) AwaitsShared() bool { return m.Incoming() && m.Role != RoleRestore && m.Shared == 0 }
+
+// AwaitsTokens reports whether a migration or a restore may still bring tokens. A merge brings none.
+func (m *Move) AwaitsTokens() bool { return m.Incoming() && m.Shared == 0 && !m.Merge }
 
 // Gone reports whether the store is the source of a finished move.
 func (m *Move) Gone() bool { return m.Outgoing() && m.Finished != 0 }

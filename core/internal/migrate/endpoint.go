@@ -144,6 +144,18 @@ func (e *endpoint) readMove(ctx context.Context) (*meta.Move, error) {
 	return storeio.Read(ctx, e.Conn, e.Client.MoveWithin, 0)
 }
 
+// standbySince returns the standby that a starting pod has recorded since the store's move was read
+// as old, or nil. Only a store without a move can go on standby.
+func (e *endpoint) standbySince(ctx context.Context, old *meta.Move) *meta.Move {
+	if old != nil {
+		return nil
+	}
+	if move, err := e.readMove(ctx); err == nil && move.OnStandby() {
+		return move
+	}
+	return nil
+}
+
 // recentMove returns the store's move as it was a moment ago.
 func (e *endpoint) recentMove(ctx context.Context) (*meta.Move, error) {
 	return storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck)

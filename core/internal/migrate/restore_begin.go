@@ -23,9 +23,21 @@ const mergeCaveat = "a merge leaves out the backup's tokens, holds and cordons"
 // begin checks the store and records the restore in it.
 func (r *restorer) begin(ctx context.Context, e *endpoint) (*meta.Move, error) {
 	old, err := e.readMove(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
+	}
+	move, err := r.replaceMove(ctx, e, old)
+	if err != nil {
+		if standby := e.standbySince(ctx, old); standby != nil {
+			return r.replaceMove(ctx, e, standby)
+		}
+	}
+	return move, err
+}
+
+// replaceMove is like begin for a store whose move is old.
+func (r *restorer) replaceMove(ctx context.Context, e *endpoint, old *meta.Move) (*meta.Move, error) {
+	switch {
 	case r.sameBackup(old) && !old.Tidied: // the restore was interrupted
 		return old, nil
 	case old.Active() && old.KeepsCopies():
@@ -82,7 +94,7 @@ func (r *restorer) sameBackup(move *meta.Move) bool {
 // firstEstablishedJob returns the ID of a job which shows that the store is in use, or "" if there
 // is none. The jobs that pods store by themselves after a loss do not show that.
 func (r *restorer) firstEstablishedJob(ctx context.Context, e *endpoint, old *meta.Move) (string, error) {
-	if old.Active() && old.Role == meta.RoleStandby {
+	if old.OnStandby() {
 		return "", nil // its jobs wait, except for tasks whose IDs no backup can have
 	}
 	newSets, err := r.setsSinceDump(ctx, e, old)

@@ -45,6 +45,10 @@ func (m *migrator) start(ctx context.Context) (*meta.Move, error) {
 		}
 		in = m.newMove()
 		if err := m.to.startMove(ctx, target.IDOrZero(), in); err != nil {
+			if standby := m.to.standbySince(ctx, target); standby != nil {
+				m.targetMove = standby
+				return m.start(ctx)
+			}
 			return nil, err
 		}
 	}
