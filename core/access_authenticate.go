@@ -20,9 +20,13 @@ type tokenCache struct {
 	started int           // number of reads that have started
 	stored  int           // number of the read that returned tokens
 
+	incomplete bool // a migration or a restore may bring more tokens
+
 	verified map[tokenID]bool // the tokens that a client has used; a subset of tokens
 	outdated int              // number of the last read that may lack a revocation by this Scheduler
 }
+
+var errTokensNotArrived = fmt.Errorf("%w, and this backend has not received the named tokens yet", ErrMigrating)
 
 func (c *tokenCache) forget() {
 	c.mu.Lock()
@@ -56,6 +60,9 @@ func (s *Scheduler) validTokens(ctx context.Context, match func(*storedToken) bo
 				c.noteVerified(&c.tokens[i])
 			}
 		}
+		if current && c.incomplete && !slices.ContainsFunc(c.tokens, func(t storedToken) bool { return match(&t) }) {
+			return nil, errTokensNotArrived
+		}
 		if current || len(found) > 0 {
 			return found, nil
 		}
@@ -86,8 +93,9 @@ func (s *Scheduler) refreshTokens(ctx context.Context) error {
 	sent := s.clock.Now().Mono
 	_, err := s.Now(ctx) // expiry uses the store's clock
 	var all []storedToken
+	var incomplete bool
 	if err == nil {
-		all, err = s.readTokens(ctx)
+		all, incomplete, err = s.readTokens(ctx)
 	}
 
 	c.mu.Lock()
@@ -95,6 +103,7 @@ func (s *Scheduler) refreshTokens(ctx context.Context) error {
 	c.reading = nil
 	if err == nil {
 		c.tokens = all
+		c.incomplete = incomplete
 		c.until = sent + tokenRecheck
 		c.stored = c.started
 		c.pruneVerified()
@@ -131,6 +140,9 @@ func (c *tokenCache) rejection(match func(*storedToken) bool) error {
 // Authenticate returns the valid token that has the given secret, or [ErrNotFound]. If the secret
 // is correct but has expired, the error is also a [TokenExpiredError]. Authenticate notices a
 // revoked token within three seconds.
+//
+// On standby, and until a migration or a restore has brought the tokens, the error for an unknown
+// secret is [ErrMigrating].
 func (s *Scheduler) Authenticate(ctx context.Context, secret string) (Token, error) {
 	hash := []byte(hashSecret(secret))
 	match := func(t *storedToken) bool { return subtle.ConstantTimeCompare([]byte(t.Hash), hash) == 1 }
@@ -144,7 +156,8 @@ func (s *Scheduler) Authenticate(ctx context.Context, secret string) (Token, err
 	return found[0], nil
 }
 
-// AccessOf returns the grants of the valid tokens that name the user or one of the groups.
+// AccessOf returns the grants of the valid tokens that name the user or one of the groups. Like
+// [Scheduler.Authenticate], it returns [ErrMigrating] if there are none but some may still arrive.
 func (s *Scheduler) AccessOf(ctx context.Context, user string, groups []string) (Access, error) {
 	found, err := s.validTokens(ctx, func(t *storedToken) bool {
 		listed := func(group string) bool { return slices.Contains(t.Groups, group) }

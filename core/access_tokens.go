@@ -163,7 +163,7 @@ func (s *Scheduler) Tokens(ctx context.Context) ([]Token, error) {
 	if err := requireAdmin(ctx); err != nil {
 		return nil, fmt.Errorf("list tokens: %w", err)
 	}
-	stored, err := s.readTokens(ctx)
+	stored, _, err := s.readTokens(ctx)
 	tokens := make([]Token, len(stored))
 	for i := range stored {
 		tokens[i] = stored[i].Token
@@ -171,21 +171,21 @@ func (s *Scheduler) Tokens(ctx context.Context) ([]Token, error) {
 	return tokens, err
 }
 
-func (s *Scheduler) readTokens(ctx context.Context) ([]storedToken, error) {
+// readTokens returns the stored tokens, and reports whether a migration or a restore may bring more.
+func (s *Scheduler) readTokens(ctx context.Context) (tokens []storedToken, incomplete bool, err error) {
 	move, err := s.client.CurrentMove(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the tokens: %w", err)
+		return nil, false, fmt.Errorf("read the tokens: %w", err)
 	}
 	recs, err := storeio.ListAll(ctx, s.store, ListQuery{Prefix: keyspace.TokenPrefix})
 	if err != nil {
-		return nil, fmt.Errorf("read the tokens: %w", err)
+		return nil, false, fmt.Errorf("read the tokens: %w", err)
 	}
-	var tokens []storedToken
 	for i := range recs {
 		t, err := records.DecodeShared[storedToken](&recs[i], move)
 		if err == nil && t.Name != "" { // an unreadable token grants nothing
 			tokens = append(tokens, t)
 		}
 	}
-	return tokens, nil
+	return tokens, move.AwaitsTokens(), nil
 }

@@ -35,6 +35,11 @@ func unauthenticated(err error) bool {
 	return ok
 }
 
+// matchesNoToken reports whether the store has responded, and has no valid token for the credentials.
+func matchesNoToken(err error) bool {
+	return unauthenticated(err) || errors.Is(err, core.ErrForbidden) || errors.Is(err, core.ErrMigrating)
+}
+
 // errUnknownToken is the same for every wrong secret, so it does not reveal which tokens exist.
 var (
 	errNoToken      = &credentialsError{"the request has no token", "sign in, or send a token in the Authorization header, which a reverse proxy must forward; to get a token, run belfry token create"}
@@ -127,7 +132,7 @@ func (a *api) watchAccess(r *http.Request, access core.Access, cancel context.Ca
 		case <-tick.C:
 		}
 		// While the store is down, the request cannot read anything new either.
-		if u, err := a.identify(r); unauthenticated(err) || errors.Is(err, core.ErrForbidden) || err == nil && !reflect.DeepEqual(u.access, access) {
+		if u, err := a.identify(r); matchesNoToken(err) || err == nil && !reflect.DeepEqual(u.access, access) {
 			cancel(fmt.Errorf("%w: the token has been revoked or has expired", core.ErrForbidden))
 		}
 	}

@@ -2,11 +2,9 @@ package web
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/lastverified"
 )
 
@@ -42,7 +40,7 @@ func (a *api) identifyScraper(r *http.Request) (user, error) {
 	}()
 	select {
 	case got := <-checked:
-		if got.err == nil || unauthenticated(got.err) || errors.Is(got.err, core.ErrForbidden) {
+		if got.err == nil || matchesNoToken(got.err) {
 			return got.user, got.err
 		}
 	case <-time.After(tokenCheckTimeout):
