@@ -75,7 +75,9 @@ func sendInvoice(ctx context.Context, run core.Run, args InvoiceArgs) error {
 	}
 	req.Header.Set("Idempotency-Key", run.IdempotencyKey())
 	req.Header.Set("Fencing-Token", strconv.FormatUint(run.Token, 10))
-	resp, err := http.DefaultClient.Do(req)
+	// A redirect would turn the POST into a GET, whose success would mean nothing.
+	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(req)
 	if err != nil {
 		return err
 	}
@@ -85,7 +87,7 @@ func sendInvoice(ctx context.Context, run core.Run, args InvoiceArgs) error {
 		return core.RetryAfter(errors.New(resp.Status), time.Minute)
 	case resp.StatusCode >= http.StatusInternalServerError:
 		return errors.New(resp.Status)
-	case resp.StatusCode >= http.StatusBadRequest:
+	case resp.StatusCode >= http.StatusMultipleChoices:
 		return core.Permanent(errors.New(resp.Status))
 	}
 	return nil

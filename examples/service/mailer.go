@@ -35,7 +35,9 @@ func (url httpMailer) Send(ctx context.Context, key string, m Message) error {
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Idempotency-Key", key)
-	resp, err := http.DefaultClient.Do(req)
+	// A redirect would turn the POST into a GET, whose success would mean nothing.
+	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(req)
 	if err != nil {
 		return err
 	}
@@ -45,7 +47,7 @@ func (url httpMailer) Send(ctx context.Context, key string, m Message) error {
 		return errBusy
 	case resp.StatusCode >= http.StatusInternalServerError:
 		return fmt.Errorf("the mail provider failed: %s", resp.Status)
-	case resp.StatusCode >= http.StatusBadRequest:
+	case resp.StatusCode >= http.StatusMultipleChoices:
 		return fmt.Errorf("%w: %s", errRejected, resp.Status)
 	}
 	return nil
