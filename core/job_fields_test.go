@@ -75,7 +75,7 @@ func TestFieldsOfATaskReachItsJob(t *testing.T) {
 
 func TestFieldsOfARunWithAPayload(t *testing.T) {
 	original := filled[Job]()
-	run := publicJob(oneOffWithPayload(original.internal(), JSON("other"), 1))
+	run := publicJob(oneOffWithPayload(original.internal(), JSON("other"), "1"))
 	delete(run.Labels, LabelRunOf)
 	for _, f := range jobfield.All(jobfield.Jobs) {
 		want := f.RunWith == jobfield.Copied

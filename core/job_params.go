@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/requestkey"
 )
 
 // A Param declares a value that a user can set for one run of a job. See [Job.Params].
@@ -78,6 +79,7 @@ func (v *ParamValues) UnmarshalJSON(b []byte) error { return v.inner.UnmarshalJS
 // RunWithParams returns a [*FieldError] for an unknown name, or one for each missing or invalid value.
 func (s *Scheduler) RunWithParams(ctx context.Context, id string, values map[string]string) (Trigger, error) {
 	req := newRequest("run", id, step.Event{Type: step.EventRunNow, Params: jobdef.ValuesOf(values)})
+	req.key = requestkey.Of(ctx)
 	err := s.request(ctx, req)
 	return Trigger{Job: id, Fire: req.fire.Time()}, err
 }

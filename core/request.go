@@ -16,6 +16,7 @@ import (
 type request struct {
 	verb, id  string
 	requestID string // unique ID, stored in the record to show that the request was applied
+	key       string // idempotency key of a manual run; usually empty
 	server    string // store server whose data the request is based on and that must apply it; empty means any
 	events    []step.Event
 	makeEvent func(*jobdef.Spec) (step.Event, error) // if set, builds the event from the current definition on every attempt
@@ -164,6 +165,7 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 		return Op{}, false
 	}
 
+	req.addReceipt()
 	spec := req.spec
 	if req.effects.Spec != nil {
 		spec = req.effects.Spec

@@ -80,6 +80,9 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 		req.done = true
 		return nil
 	}
+	if err := s.findReceipt(ctx, req, &env); err != nil || req.done {
+		return req.wrap(err)
+	}
 	if req.readIsStale(server) {
 		return nil // another state transition would replace the result of the request that may have been applied
 	}
@@ -108,6 +111,9 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 	}
 	if err := s.addTicket(ctx, req, &op); err != nil {
 		return err
+	}
+	if err := s.saveDisplacedReceipts(ctx, req, env.Now); err != nil {
+		return req.wrap(err)
 	}
 	op.Server = server
 	return s.write(ctx, req, &op)

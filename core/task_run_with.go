@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/requestkey"
 )
 
 // LabelRunOf is the label on a one-off job created by [Scheduler.RunWith]. Its value is the ID of
@@ -41,12 +43,16 @@ func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Tr
 	if err != nil {
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
-	once := oneOffWithPayload(&original.Job, payload, s.clock.StoreTime())
+	key := requestkey.Of(ctx)
+	once := oneOffWithPayload(&original.Job, payload, cmp.Or(key, keyspace.NewTaskID(s.clock.StoreTime())))
 	if err := once.CheckSecrets(); err != nil {
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
-	req := newRequest("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: true})
-	if err := s.request(ctx, req); err != nil {
+	req := newRequest("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: key == ""})
+	switch err := s.request(ctx, req); {
+	case errors.Is(err, ErrExists):
+		return Trigger{Job: req.id, Fire: req.state.Manual.Time()}, nil
+	case err != nil:
 		return Trigger{}, err
 	}
 	return Trigger{Job: req.id, Fire: req.fire.Time()}, nil
@@ -79,13 +85,13 @@ func (s *Scheduler) template(ctx context.Context, id string) (*jobdef.Spec, erro
 
 // oneOffWithPayload returns the definition of the one-off job that RunWith creates. Its schedule is
 // set when it is put.
-func oneOffWithPayload(original *jobdef.Job, payload Payload, now clock.Micros) *jobdef.Job {
+func oneOffWithPayload(original *jobdef.Job, payload Payload, suffix string) *jobdef.Job {
 	origin := original.ID
 	if o := original.Labels[LabelRunOf]; o != "" && strings.HasPrefix(original.ID, o+jobdef.RunOfInfix) {
 		origin = o // the source job was itself created by RunWith
 	}
 	j := original.Inherited()
-	j.ID = origin + jobdef.RunOfInfix + keyspace.TaskMark + keyspace.NewTaskID(now)
+	j.ID = origin + jobdef.RunOfInfix + keyspace.TaskMark + suffix
 	j.Handler = original.HandlerName()
 	j.Payload = payload.inner
 	j.Labels = maps.Clone(j.Labels)

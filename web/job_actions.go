@@ -83,29 +83,33 @@ func (a *runResponse) location() (int, string) {
 }
 
 func (q *request) run() (any, error) {
+	data, err := q.body()
+	if err != nil {
+		return nil, err
+	}
 	var in runBody
-	if err := q.decode(&in); err != nil {
+	if err := strictjson.Decode(data, &in); err != nil {
 		// An unknown field is probably a job's parameter, without which the run would use the default.
 		if e, ok := errors.AsType[*strictjson.Error](err); ok && e.Unknown {
 			e.Remedy = paramsAdvice
 		}
 		return nil, err
 	}
-	t, err := q.startRun(&in)
+	t, err := q.startRun(q.runContext(data), &in)
 	return &runResponse{t.String(), t.Job, t.Fire}, err
 }
 
-func (q *request) startRun(in *runBody) (core.Trigger, error) {
+func (q *request) startRun(ctx context.Context, in *runBody) (core.Trigger, error) {
 	if in.Payload.IsZero() {
-		return q.api.s.RunWithParams(q.Context(), q.id(), in.Params.Map())
+		return q.api.s.RunWithParams(ctx, q.id(), in.Params.Map())
 	}
 	if !in.Params.IsZero() {
 		return core.Trigger{}, &core.FieldError{Field: "params", Problem: "a run with another payload cannot set parameters", Remedy: "remove params or payload"}
 	}
-	if err := q.api.checkPayload(q.Context(), q.id(), in.Payload); err != nil {
+	if err := q.api.checkPayload(ctx, q.id(), in.Payload); err != nil {
 		return core.Trigger{}, err
 	}
-	return q.api.s.RunWith(q.Context(), q.id(), in.Payload)
+	return q.api.s.RunWith(ctx, q.id(), in.Payload)
 }
 
 // A cancelBody holds the reason for cancelling a run.

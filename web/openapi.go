@@ -95,7 +95,10 @@ func (r *route) parameters() []object {
 			p["schema"] = object{"type": "boolean"}
 		case "kind", "include", "exclude", "setting":
 			p["schema"] = object{"type": "array", "items": object{"type": "string"}}
-		case "If-Match", "If-None-Match":
+		case idempotencyHeader:
+			p["description"] = "Makes the request safe to repeat. A repeat with the same client, key and content starts no new work."
+		}
+		if isHeader(name) {
 			p["in"] = "header"
 		}
 		list = append(list, p)

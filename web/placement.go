@@ -59,8 +59,11 @@ func (q *request) checkPlacement(to *route) error {
 
 // queryParameters returns the names in r.query that are not headers.
 func (r *route) queryParameters() []string {
-	return slices.DeleteFunc(slices.Clone(r.query), func(name string) bool { return strings.HasPrefix(name, "If-") })
+	return slices.DeleteFunc(slices.Clone(r.query), isHeader)
 }
+
+// isHeader reports whether a name in [route.query] is a header.
+func isHeader(name string) bool { return strings.HasPrefix(name, "If-") || name == idempotencyHeader }
 
 // inputAdvice returns the remedy for input that the route does not take.
 func (r *route) inputAdvice() string {

@@ -29,6 +29,8 @@ type request struct {
 	streaming bool      // whether a stream has already sent this response, so that the client is not waiting
 	seen      *snapshot // snapshot from which the response is built; nil means the latest
 
+	equalTasks map[string]int // how often identifyTask has seen each task
+
 	// The results of id and trigger, which may read the store.
 	resolvedID string
 	resolved   *core.Trigger

@@ -14,7 +14,7 @@ type route struct {
 	method, path string
 	handle       func(*request) (any, error)
 	in, out      any      // zero values of the request and response body types; nil if there is no body
-	query        []string // query parameters, and headers whose names begin with "If-"
+	query        []string // query parameters, and the headers that isHeader recognizes
 	summary      string
 	operation    operation.Operation // determines the required role; the zero value denies everyone
 	public       bool                // the route needs no credentials, changes no job and is not logged
@@ -67,7 +67,7 @@ func routeTable() []route {
 		{method: del, path: pathJob + "/skips", operation: operation.SkipFireTimes, selective: true, handle: (*request).unskip, out: unskipResponse{}, summary: "Cancel the skips of a job's future fire times"},
 		{method: get, path: pathJob + "/runs", operation: operation.ReadRuns, handle: (*request).runs, out: runList{}, query: outcomes, summary: "List a job's outcomes, newest first"},
 		// The body is not read before authorization, so Scheduler.RunWith checks the higher role that a payload needs.
-		{method: post, path: pathJob + "/runs", operation: operation.RunJob, selective: true, handle: (*request).run, in: runBody{}, out: runResponse{}, summary: "Run a job now, optionally with a different payload"},
+		{method: post, path: pathJob + "/runs", operation: operation.RunJob, selective: true, handle: (*request).run, in: runBody{}, out: runResponse{}, query: []string{idempotencyHeader}, summary: "Run a job now, optionally with a different payload"},
 		{method: post, path: pathJob + "/backfills", operation: operation.Backfill, selective: true, handle: (*request).backfill, in: backfillBody{}, out: backfillResponse{}, summary: "Start or preview a backfill of past fire times"},
 		{method: del, path: pathJob + "/backfills", operation: operation.Backfill, selective: true, handle: (*request).endBackfills, out: backfillEnd{}, summary: "Stop a job's backfills"},
 		{method: get, path: pathJob + "/durations", operation: operation.ReadArchive, handle: (*request).durations, out: durationChart{}, query: []string{"since", "until"}, summary: "Summarize the durations of a job's runs over time, from the archive and the store"},
@@ -76,9 +76,9 @@ func routeTable() []route {
 		{method: get, path: pathRun, operation: operation.ReadRuns, handle: (*request).why, out: explanation{}, summary: "Explain what happened to a fire time (JOB@TIME)"},
 		{method: get, path: pathRun + "/output", operation: operation.ReadRuns, handle: (*request).output, out: runLog{}, summary: "Get the output of a running or finished run"},
 		{method: post, path: pathRun + "/cancel", operation: operation.CancelRun, handle: (*request).cancel, in: cancelBody{}, summary: "Cancel a run"},
-		{method: post, path: pathTasks, operation: operation.EnqueueTask, handle: (*request).enqueue, in: core.Task{}, out: enqueueResponse{}, summary: "Enqueue a task, unless a task with the same handler and ID is stored"},
+		{method: post, path: pathTasks, operation: operation.EnqueueTask, handle: (*request).enqueue, in: core.Task{}, out: enqueueResponse{}, query: []string{idempotencyHeader}, summary: "Enqueue a task, unless a task with the same handler and ID is stored"},
 		{method: get, path: pathTasks, operation: operation.ReadTasks, handle: (*request).tasks, out: taskList{}, query: append([]string{"prefix", "queue", "handler", "id_prefix", "group", "state"}, page...), summary: "List the tasks in a state, or all tasks in the order of their job IDs"},
-		{method: post, path: pathTaskBatches, operation: operation.EnqueueTask, handle: (*request).enqueueAll, in: batchBody{}, out: batchResponse{}, summary: "Enqueue up to 1,000 tasks, with a result for each task"},
+		{method: post, path: pathTaskBatches, operation: operation.EnqueueTask, handle: (*request).enqueueAll, in: batchBody{}, out: batchResponse{}, query: []string{idempotencyHeader}, summary: "Enqueue up to 1,000 tasks, with a result for each task"},
 		{method: post, path: pathTaskChanges, operation: operation.ControlTask, selective: true, handle: (*request).changeTasks, in: core.TaskChange{}, out: core.TaskChanges{}, summary: "Cancel, retry, delete or erase one page of the tasks that match a filter; the last two need the editor role"},
 		{method: get, path: pathTask + "/outcome", operation: operation.ReadTasks, handle: (*request).taskOutcome, out: taskOutcomeResponse{}, summary: "Wait up to 10 seconds for the outcome of a task"},
 		{method: get, path: "/queues", operation: operation.ReadTasks, handle: (*request).queues, out: queueList{}, summary: "List the queues with their numbers of tasks, rates and problems"},

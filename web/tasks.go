@@ -48,12 +48,15 @@ func (q *request) enqueue() (any, error) {
 	return &enqueueResponse{runResponse{e.String(), e.Job, e.Fire}, e.Duplicate, e.Replaced}, err
 }
 
-// decodeTask decodes a task and applies [Options.CheckJob] to it.
+// decodeTask decodes a task, and applies [Options.CheckJob] and the request's Idempotency-Key to it.
 func (q *request) decodeTask(data []byte, t *core.Task) error {
 	if err := strictjson.DecodeTask(data, t); err != nil {
 		return err
 	}
-	return q.api.checkTask(t)
+	if err := q.api.checkTask(t); err != nil {
+		return err
+	}
+	return q.identifyTask(t, data)
 }
 
 // A rescheduleBody holds the new start time of a task. A past time means now.

@@ -74,7 +74,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, secretref, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, "internal/base/requestkey", secretref, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -90,6 +90,7 @@ func rules() []rule {
 		{dir: causal},
 		{dir: epochid},
 		{dir: readonly},
+		{dir: "internal/base/requestkey"},
 		{dir: shutdown},
 		{dir: verified},
 		{dir: timetext},
@@ -129,7 +130,7 @@ func rules() []rule {
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, httponce, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", collector, verified, watch, jobsyntax},
+			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", "internal/base/requestkey", collector, verified, watch, jobsyntax},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
@@ -139,7 +140,7 @@ func rules() []rule {
 			dir: "notify", own: []string{"core", cliptext, explain, health, httponce, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
-		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}},
+		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}, tests: []string{"internal/base/requestkey"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
 		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", "internal/strictjson", jobsyntax, secretref, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
 		{
@@ -185,7 +186,7 @@ func rules() []rule {
 		// Test support.
 		{dir: "core/internal/clustertest", own: []string{"core", "core/internal/clock", "backend/memory"}, harness: true},
 		{dir: "internal/repocheck"},
-		{dir: "belfrytest", own: []string{"core", "backend/memory", "internal/base/lanewait"}, harness: true},
+		{dir: "belfrytest", own: []string{"core", "backend/memory", explain, "internal/base/lanewait"}, harness: true},
 		{dir: "backend/backendtest", own: []string{"core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
 		{dir: "internal/testutil/proctest", own: []string{"internal/base/localport", "internal/testutil/syncbuf"}, external: []string{goRedis, "golang.org/x/sys"}, harness: true},
