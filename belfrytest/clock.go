@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/base/lanewait"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
