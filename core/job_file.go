@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -12,10 +13,14 @@ import (
 
 // PutOptions configures [Scheduler.PutAll].
 type PutOptions struct {
-	// Source is the name of the file that defines the jobs. It is optional and limited to 200
-	// bytes. The name is saved in each job's [JobStatus.Source], so that a later import can detect
-	// which jobs were removed from the file.
+	// Source is the name of the file that defines the jobs, or the absolute path of a file without a
+	// name. It is optional. It is saved in each job's [JobStatus.Source], so that other files cannot
+	// replace the job and a later import can detect which jobs were removed from the file.
 	Source string
+
+	// TakeFrom lists other sources whose jobs may be replaced, because the caller knows that those
+	// sources no longer declare them.
+	TakeFrom []string
 
 	// Paused specifies which jobs to pause. It maps each job ID to the details of the pause. The
 	// jobs can be new or already stored. A job that is already paused keeps its existing pause.
@@ -25,8 +30,8 @@ type PutOptions struct {
 	// progress from this map only when it creates the job.
 	Progress map[string]Progress
 
-	// Calendars lists the calendars to create before the jobs are written. If a calendar with the
-	// same name is already stored, the stored calendar is left unchanged.
+	// Calendars lists the calendars to create before the jobs are written. If a stored calendar has
+	// the same name and other dates, PutAll fails with [ErrInvalid], because other jobs may use it.
 	Calendars []Calendar
 
 	// If DryRun is true, PutAll computes the results without writing to the store. A dry run checks
@@ -67,6 +72,10 @@ type PutResult struct {
 // PutAll treats each job as [Scheduler.Put] does, with two exceptions. If a one-off job's fire time
 // is more than a minute in the past, PutAll marks the job as finished. PutAll never changes a task
 // that the store already has.
+//
+// A job that belongs to another source is rejected, unless [Scheduler.MarkLeft] has released it. If
+// the put would not change the job and one of the two sources has no name, the put is accepted. The
+// job then moves only from a path to a name.
 //
 // A rejected job does not affect the other jobs. The reason for the rejection is in
 // [PutResult.Err]. If the store fails, the iterator yields an empty result together with the error,
@@ -113,8 +122,12 @@ func (s *Scheduler) createCalendars(ctx context.Context, o *PutOptions) error {
 		if err := c.Validate(); err != nil {
 			return fmt.Errorf("calendar %q: %w", c.Name, err)
 		}
-		recs, err := s.store.Get(ctx, GetQuery{Keys: []string{keyspace.CalendarPrefix + c.Name}})
-		if err == nil && recs[0].Version == 0 && !o.DryRun {
+		recs, err := s.store.Get(ctx, GetQuery{Keys: []string{keyspace.CalendarPrefix + c.Name}, Spec: true})
+		switch {
+		case err != nil:
+		case recs[0].Version != 0:
+			err = requireSameDates(&recs[0], &c)
+		case !o.DryRun:
 			_, err = s.PutCalendar(ctx, c)
 		}
 		if err != nil {
@@ -122,6 +135,19 @@ func (s *Scheduler) createCalendars(ctx context.Context, o *PutOptions) error {
 		}
 	}
 	return nil
+}
+
+// requireSameDates returns an error if the calendar in rec excludes other dates than c.
+func requireSameDates(rec *Record, c *Calendar) error {
+	stored, err := decodeCalendar(rec)
+	if err != nil || slices.EqualFunc(stored.sorted(), c.sorted(), func(a, b DayOff) bool { return a.Compare(b) == 0 }) {
+		return err
+	}
+	return &FieldError{
+		Field:   "calendars",
+		Problem: fmt.Sprintf("the stored calendar %q has other dates", c.Name),
+		Remedy:  "replace the stored calendar with belfry calendar put, or remove the calendar from the job file",
+	}
 }
 
 // pageOf returns the longest prefix of jobs that fits in one batch, limited by count and by payload
@@ -143,6 +169,7 @@ func pageOf(jobs []Job) []Job {
 func (o *PutOptions) request(j *Job) *request {
 	definition := j.internal()
 	req := newPut(definition)
+	req.options = o
 	if o.DryRun {
 		req.assumed = o.Calendars
 		req.preview = true
@@ -200,7 +227,7 @@ func (s *Scheduler) Prune(ctx context.Context, source string, ids []string) (int
 
 // MarkLeft records that the jobs with the given IDs are no longer in their job file. The source
 // argument is the name of that file. The current time is saved in each job's [Source.Left] field.
-// The jobs stay in the store and keep running.
+// The jobs stay in the store and keep running, and another file may take them over.
 func (s *Scheduler) MarkLeft(ctx context.Context, source string, ids []string) error {
 	_, err := s.applyToAll(ctx, ids, step.Event{Type: step.EventRemovedFromSource, Source: step.PutSource{Name: source}})
 	return err

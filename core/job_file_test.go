@@ -97,7 +97,7 @@ func TestJobRemovedFromSourceFile(t *testing.T) {
 		jobs = append(jobs, every(fmt.Sprint("job-", i), time.Hour))
 	}
 	putAll(t, s, core.PutOptions{Source: "f"}, jobs...)
-	putAll(t, s, core.PutOptions{Source: "g"}, jobs[3])
+	putAll(t, s, core.PutOptions{Source: "g", TakeFrom: []string{"f"}}, jobs[3])
 	if err := errors.Join(
 		s.Edit(t.Context(), "job-1", func(j *core.Job) error { j.Priority = 3; return nil }),
 		s.Put(t.Context(), every("job-2", time.Minute)),

@@ -25,6 +25,7 @@ type request struct {
 	inBulk    bool                                   // the outcomes are not stored, because so many would displace all other incidents
 	calendars *calendarCache                         // calendars of the jobs that the request puts
 	assumed   []Calendar                             // calendars that a dry run would have created
+	options   *PutOptions                            // set if the request comes from PutAll
 	preview   bool                                   // the request is the dry run of a put
 	ticket    *sharedTicket                          // nil until the request needs a ticket, unless it shares one
 	minTicket clock.Micros                           // the ticket must not be below this start time, once it has passed
@@ -146,6 +147,7 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 	}
 
 	req.next, req.effects = step.Apply(req.spec, req.state, req.events, env)
+	req.respectOwner()
 	req.backfills = nil
 	if len(req.next.Backfills) == 0 {
 		req.backfills = backfillsOf(req.spec, &req.state)

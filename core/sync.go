@@ -49,8 +49,7 @@ type SyncResult struct {
 	Restored bool
 
 	// Jobs holds one result for each declared job, in order of ID. It is nil if the declaration is
-	// superseded or the attempt failed. A [PutResult.OldSource] that differs from the set's name
-	// shows that the job was taken over from another set or job file.
+	// superseded or the attempt failed.
 	Jobs []PutResult
 
 	// Removed lists the IDs of the set's jobs that are no longer declared.
@@ -74,14 +73,15 @@ type SyncResult struct {
 // While Run is in progress, the pod finishes an interrupted Sync in the background. The pod also
 // applies its declaration again if the store is emptied or rolled back.
 //
-// If the list is empty, repeats an ID or contains an invalid job, Sync returns [ErrInvalid] and
-// changes nothing. The store can also reject a valid job, for example because its calendar does not
-// exist. Sync then stores the other jobs, removes no job, and returns both a result and an error.
+// Sync returns [ErrInvalid] and changes no job if the list is empty, repeats an ID or contains an
+// invalid job. It does the same if the store rejects a job, because the job's calendar does not exist
+// or the job belongs to another set or job file. If a job is rejected only after that check, Sync
+// stores the other jobs, removes no job, and returns both a result and an error.
 //
 // One-off jobs are treated as in [Scheduler.PutAll]. Sync never removes a task (see [Job.IsTask]).
-// If two sets declare the same ID, the job belongs to the set that was applied last.
 //
-// To move a job between sets, add it to the new set first, because a deleted job loses its history and pause.
+// To move a job between sets with its history and pause, first declare the old set without the job
+// and with [SyncOptions.KeepRemoved].
 func (s *Scheduler) Sync(ctx context.Context, name string, jobs []Job, opts *SyncOptions) (SyncResult, error) {
 	d, err := s.newDeclaration(name, jobs, opts)
 	if err != nil {
@@ -190,16 +190,8 @@ func (d *declaration) has(id string) bool {
 func logSync(log *slog.Logger, name string, r *SyncResult, err error) {
 	log = log.With(slog.String("set", name))
 	count := map[PutKind]int{}
-	var taken []string
 	for _, p := range r.Jobs {
 		count[p.Kind]++
-		if p.Err == nil && p.OldSource != "" && p.OldSource != name {
-			taken = append(taken, p.Job.ID+" from "+p.OldSource)
-		}
-	}
-	if len(taken) > 0 {
-		log.Warn("declared jobs belonged to another set or job file; declare each job in one place only",
-			slog.Int("jobs", len(taken)), slog.Any("ids", loggedIDs(taken)))
 	}
 	switch {
 	case err != nil:

@@ -44,6 +44,7 @@ func (a *syncAttempt) run(ctx context.Context) error {
 
 	var apply bool
 	var rank clock.Micros
+	var rejected errorList
 	err = records.UpdateSync(ctx, a.scheduler.client, a.name, func(record *records.Sync) (write bool, err error) {
 		a.progressed()
 		now := a.scheduler.clock.Now().Store
@@ -51,6 +52,13 @@ func (a *syncAttempt) run(ctx context.Context) error {
 		apply, err = a.decide(ctx, record, rank)
 		if err != nil {
 			return false, err
+		}
+		rejected = errorList{}
+		if apply && !a.newEpoch() { // after a loss of data, some jobs are better than none
+			if rejected, err = a.rejections(ctx); err != nil {
+				return false, err
+			}
+			apply = rejected.err() == nil
 		}
 		// Unless a forgotten rank is restored, a restart would make the declaration the newest.
 		forgotten := record.Ranks[a.declaration.hash] == 0
@@ -73,7 +81,7 @@ func (a *syncAttempt) run(ctx context.Context) error {
 	a.rank = rank
 	a.replaces = ""
 	if !apply {
-		return nil
+		return rejected.err()
 	}
 	return a.apply(ctx)
 }
@@ -107,6 +115,23 @@ func (a *syncAttempt) newEpoch() bool { return a.epoch != "" && a.epoch != a.sto
 func (a *syncAttempt) putOptions() PutOptions {
 	opts := &a.declaration.opts
 	return PutOptions{Source: a.name, Paused: opts.Paused, Progress: opts.Progress, Calendars: opts.Calendars}
+}
+
+// rejections makes a dry run, and returns the errors of the jobs that the store would reject.
+func (a *syncAttempt) rejections(ctx context.Context) (errorList, error) {
+	var rejected errorList
+	o := a.putOptions()
+	o.DryRun = true
+	for r, err := range a.scheduler.PutAll(ctx, a.declaration.jobs, o) {
+		if err != nil {
+			return rejected, err
+		}
+		a.progressed()
+		if r.Err != nil {
+			rejected.add(r.Err)
+		}
+	}
+	return rejected, nil
 }
 
 // unchanged returns the results of a dry run if all declared jobs are already stored. It returns

@@ -314,10 +314,10 @@ func TestSyncBadDeclarationRemovesNothing(t *testing.T) {
 
 		jobs := declared("b c")
 		jobs[1].DaysOff = []string{"missing"}
-		if result, err := p.Sync(t.Context(), "app", jobs, nil); !errors.Is(err, core.ErrInvalid) || result.Jobs[1].Kind != core.PutRefused {
+		if result, err := p.Sync(t.Context(), "app", jobs, nil); !errors.Is(err, core.ErrInvalid) || result.Jobs != nil {
 			t.Errorf("Sync with a missing calendar = %+v, %v", result, err)
 		}
-		expectRunning(c, "a b", time.Minute)
+		expectRunning(c, "a", time.Minute)
 
 		_, err := p.Sync(t.Context(), "app", nil, &core.SyncOptions{AllowEmpty: true})
 		c.Must(err)
@@ -329,15 +329,16 @@ func TestSyncOwnership(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 		c.Put(declared("manual")...)
 		p, _ := deploy(c, "a kept moved")
-		var log strings.Builder
-		other, err := core.New(c.Store.Connect(), &core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		other := newSyncer(c, c.Store.Connect())
+		_, err := other.Sync(t.Context(), "other", declared("moved new"), nil)
+		if !errors.Is(err, core.ErrInvalid) || !strings.Contains(err.Error(), `belongs to the job file or set "app"`) {
+			t.Errorf("Sync of another set's job: %v", err)
+		}
+		expectStored(c, "a kept manual moved")
+
+		_, err = p.Sync(t.Context(), "app", declared("a"), &core.SyncOptions{KeepRemoved: true})
 		c.Must(err)
 		_, err = other.Sync(t.Context(), "other", declared("moved"), nil)
-		c.Must(err)
-		if !strings.Contains(log.String(), "moved from app") {
-			t.Errorf("log: %s", &log)
-		}
-		_, err = p.Sync(t.Context(), "app", declared("a"), &core.SyncOptions{KeepRemoved: true})
 		c.Must(err)
 		expectRunning(c, "a kept manual moved", 10*time.Second)
 		if c.Job("kept").Source.Left.IsZero() {
@@ -347,6 +348,28 @@ func TestSyncOwnership(t *testing.T) {
 		syncJobs(c, p.Scheduler, "a")
 		expectRunning(c, "a manual moved", 10*time.Second)
 	})
+}
+
+func TestSyncAppliesARejectedDeclarationLater(t *testing.T) {
+	for newer, want := range map[string]string{"": "b", "c": "c"} {
+		t.Run("newer="+newer, func(t *testing.T) {
+			clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+				p, _ := deploy(c, "a")
+				jobs := declared("b")
+				jobs[0].DaysOff = []string{"late"}
+				if _, err := p.Sync(t.Context(), "app", jobs, nil); !errors.Is(err, core.ErrInvalid) {
+					t.Errorf("Sync with a missing calendar: %v", err)
+				}
+				if newer != "" {
+					deploy(c, newer)
+				}
+				_, err := p.PutCalendar(t.Context(), core.Calendar{Name: "late"})
+				c.Must(err)
+				passFakeTime(10 * time.Second)
+				expectRunning(c, want, 2*time.Minute)
+			})
+		})
+	}
 }
 
 func TestSyncCost(t *testing.T) {

@@ -73,13 +73,14 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, secretref, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/jobsource", "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, secretref, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
 		{dir: "core/internal/cron", own: []string{timetext}},
 		{dir: "internal/base/fastjson"},
 		{dir: "internal/base/holdscope"},
+		{dir: "internal/base/jobsource"},
 		{dir: "internal/base/lanewait"},
 		{dir: jobfield, own: []string{jsontag}},
 		{dir: jsontag},
