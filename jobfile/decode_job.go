@@ -29,6 +29,9 @@ func (d *decoder) job(n *node) core.Job {
 	if id := n.get("id"); id != nil && id.kind == kindText {
 		e.id = id.text
 	}
+	if payload := n.get(payloadField); payload != nil && payload.kind != kindNull {
+		e.checkLiterals(payload)
+	}
 	n, params := e.takeParams(e.takeProgress(e.takePause(n)))
 	var job core.Job
 	if whole := jobSchema.normalize(n); whole == nil || json.Unmarshal(whole.json(), &job) != nil {
@@ -181,7 +184,7 @@ func explain(path string, v *node, t reflect.Type, sub *schema, err error) *core
 
 func quote(v *node) string {
 	if v.kind == kindNumber || v.kind == kindBool {
-		return fmt.Sprintf("quote it: %q", v.text)
+		return fmt.Sprintf("quote it: %q", cmp.Or(v.written, v.text))
 	}
 	return "write text"
 }

@@ -18,8 +18,9 @@
 //
 // A payload can be any YAML or JSON value. It is converted to canonical JSON: compact, with keys in
 // file order, numbers as written, and strings escaped as by encoding/json. As a result, importing
-// the same file again, or importing an exported file, changes nothing. Write a payload that is not
-// JSON, or whose exact bytes matter, as {"$base64": "..."}.
+// the same file again, or importing an exported file, changes nothing. A YAML value that the conversion
+// would alter, such as +15551234567, 0x1F or ~, must be quoted. Write a payload that is not JSON, or
+// whose exact bytes matter, as {"$base64": "..."}.
 //
 // # Encodings and limits
 //

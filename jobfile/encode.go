@@ -131,7 +131,7 @@ func jobNode(job *core.Job) (*node, error) {
 		if err != nil {
 			return nil, err
 		}
-		n.fields = append(n.fields, field{name: "payload", value: payload})
+		n.fields = append(n.fields, field{name: payloadField, value: payload})
 	}
 	slices.SortStableFunc(n.fields, func(a, b field) int {
 		return slices.Index(jobSchema.names, a.name) - slices.Index(jobSchema.names, b.name)

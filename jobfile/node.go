@@ -1,6 +1,7 @@
 package jobfile
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -35,6 +36,10 @@ type node struct {
 	text   string // value of a string, or the JSON encoding of a number or boolean
 	items  []*node
 	fields []field
+
+	// written is the YAML text of a number or null that JSON writes differently, such as +1 or ~. Its
+	// author may have meant text.
+	written string
 
 	broken     bool // the value or a part of it failed to parse; the error is already reported
 	incomplete bool // the object is missing fields because they failed to parse
@@ -71,7 +76,7 @@ func (n *node) describe() string {
 	case kindBool:
 		return n.text + " (a boolean)"
 	case kindNumber:
-		return n.text + " (a number)"
+		return cmp.Or(n.written, n.text) + " (a number)"
 	case kindText:
 		return fmt.Sprintf("%q (text)", shorten(n.text))
 	case kindList:
@@ -153,8 +158,4 @@ func (b *budget) spend(depth int, text string) error {
 		return fmt.Errorf("the values take more than %d MiB after expanding aliases; split the file", b.whole>>20)
 	}
 	return nil
-}
-
-func duplicateKey(name string, line int) string {
-	return fmt.Sprintf("duplicate key %q, first defined on line %d", shorten(name), line)
 }

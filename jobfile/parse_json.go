@@ -2,18 +2,18 @@ package jobfile
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
-	"strconv"
 )
 
 // A jsonReader parses JSON into nodes. The YAML parser cannot be used for this, because it does not
 // handle all JSON that contains tabs, surrogate pairs or escaped slashes.
 type jsonReader struct {
 	data   []byte
-	dec    *json.Decoder
+	dec    *jsontext.Decoder
 	budget budget
 	line   int // line number at offset
 	offset int
@@ -27,10 +27,10 @@ type lineError struct {
 
 func (e *lineError) Error() string { return fmt.Sprintf("line %d: %s", e.line, e.problem) }
 
-// parseJSON parses a single JSON value and rejects trailing data. Its errors have type *lineError.
+// parseJSON parses a single JSON value and rejects trailing data, duplicate keys and invalid Unicode.
+// Its errors have type *lineError.
 func parseJSON(data []byte) (*node, error) {
-	r := &jsonReader{data: data, dec: json.NewDecoder(bytes.NewReader(data)), budget: budgetFor(data), line: 1}
-	r.dec.UseNumber()
+	r := &jsonReader{data: data, dec: jsontext.NewDecoder(bytes.NewReader(data)), budget: budgetFor(data), line: 1}
 	n, err := r.value(0)
 	if err != nil {
 		return nil, err
@@ -54,18 +54,21 @@ func (r *jsonReader) lineAt(offset int64) int {
 
 const truncatedJSON = "unexpected end of JSON input"
 
-func (r *jsonReader) token() (json.Token, int, error) {
-	t, err := r.dec.Token()
+func (r *jsonReader) token() (jsontext.Token, int, error) {
+	t, err := r.dec.ReadToken()
 	if err == nil {
 		return t, r.lineAt(r.dec.InputOffset()), nil
 	}
 	size := int64(len(r.data))
-	syntax, ok := errors.AsType[*json.SyntaxError](err)
-	if !ok || syntax.Error() == truncatedJSON { // the input is in memory, so the only other error is its end
-		return nil, 0, &lineError{r.lineAt(size), truncatedJSON}
+	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
+	if !ok || errors.Is(err, io.ErrUnexpectedEOF) { // the input is in memory, so the only other error is its end
+		return t, 0, &lineError{r.lineAt(size), truncatedJSON}
 	}
-	at := min(max(syntax.Offset-1, 0), size) // the offset is after the invalid character
-	return nil, 0, &lineError{r.lineAt(at), err.Error() + hint(r.data[at:])}
+	at := min(syntax.ByteOffset, size)
+	if errors.Is(err, jsontext.ErrDuplicateName) {
+		return t, 0, &lineError{r.lineAt(at), fmt.Sprintf("duplicate key %q; remove one of the two", shorten(syntax.JSONPointer.LastToken()))}
+	}
+	return t, 0, &lineError{r.lineAt(at), syntax.Err.Error() + hint(r.data[at:])}
 }
 
 // hint returns a remedy for common JSON syntax errors: comments, trailing commas and single quotes.
@@ -93,20 +96,19 @@ func (r *jsonReader) value(depth int) (*node, error) {
 		return nil, err
 	}
 	n := &node{line: line}
-	switch v := t.(type) {
-	case nil:
+	switch t.Kind() { //nolint:exhaustive // the decoder rejects a closing delimiter in place of a value
+	case jsontext.KindNull:
 		n.kind = kindNull
-	case bool:
-		n.kind, n.text = kindBool, strconv.FormatBool(v)
-	case json.Number:
-		n.kind, n.text = kindNumber, v.String()
-	case string:
-		n.kind, n.text = kindText, v
-	case json.Delim:
+	case jsontext.KindTrue, jsontext.KindFalse:
+		n.kind, n.text = kindBool, t.String()
+	case jsontext.KindNumber:
+		n.kind, n.text = kindNumber, t.String()
+	case jsontext.KindString:
+		n.kind, n.text = kindText, t.String()
+	case jsontext.KindBeginArray:
+		n.kind = kindList
+	case jsontext.KindBeginObject:
 		n.kind = kindObject
-		if v == '[' {
-			n.kind = kindList
-		}
 	}
 	if err := r.budget.spend(depth, n.text); err != nil {
 		return nil, &lineError{line, err.Error()}
@@ -122,7 +124,7 @@ func (r *jsonReader) value(depth int) (*node, error) {
 }
 
 func (r *jsonReader) list(n *node, depth int) error {
-	for r.dec.More() {
+	for r.dec.PeekKind() != jsontext.KindEndArray {
 		item, err := r.value(depth + 1)
 		if err != nil {
 			return err
@@ -134,17 +136,12 @@ func (r *jsonReader) list(n *node, depth int) error {
 }
 
 func (r *jsonReader) object(n *node, depth int) error {
-	seen := make(map[string]int)
-	for r.dec.More() {
+	for r.dec.PeekKind() != jsontext.KindEndObject {
 		t, line, err := r.token()
 		if err != nil {
 			return err
 		}
-		name, _ := t.(string) // the decoder rejects any other key
-		if first, twice := seen[name]; twice {
-			return &lineError{line, duplicateKey(name, first)}
-		}
-		seen[name] = line
+		name := t.String() // the decoder rejects a key that is not a string
 		v, err := r.value(depth + 1)
 		if err != nil {
 			return err

@@ -113,7 +113,7 @@ func (r *yamlReader) mapping(n *yaml.Node, depth int) *node {
 			continue
 		}
 		if first, twice := seen[key.Value]; twice {
-			r.refuse(key, "%s", duplicateKey(key.Value, first))
+			r.refuse(key, "duplicate key %q, first defined on line %d", shorten(key.Value), first)
 			continue
 		}
 		seen[key.Value] = key.Line
@@ -157,6 +157,9 @@ func (r *yamlReader) scalar(n *yaml.Node) *node {
 		v.kind = kindText
 	case "!!null":
 		v.kind, v.text = kindNull, ""
+		if n.Value == "~" {
+			v.written = n.Value
+		}
 	case "!!bool":
 		var b bool
 		if err := n.Decode(&b); err != nil {
@@ -197,7 +200,7 @@ func (r *yamlReader) number(n *yaml.Node, v *node) *node {
 	if err != nil || !jsonNumber.Match(text) {
 		return r.refuse(n, "%q is not a number", shorten(n.Value))
 	}
-	v.text = string(text)
+	v.text, v.written = string(text), n.Value
 	return v
 }
 

@@ -100,7 +100,7 @@ func TestLooseValues(t *testing.T) {
 func TestBrokenJSON(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"// mine\n{\"id\": \"a\"}":                    "f:1: invalid character '/' looking for beginning of value; JSON does not allow comments, so delete the comment",
+		"// mine\n{\"id\": \"a\"}":                    "f:1: invalid character '/' at start of value; JSON does not allow comments, so delete the comment",
 		"{\"id\": \"a\",\n\"schedule\": \"every 5m\"": "f:2: unexpected end of JSON input",
 	} {
 		if _, err := Decode("f", strings.NewReader(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
@@ -108,11 +108,11 @@ func TestBrokenJSON(t *testing.T) {
 		}
 	}
 	_, err := Decode("f.json", strings.NewReader("{\"id\": \"a\",\n}"))
-	expect(t, err, "f.json:1: invalid character ',' looking for beginning of value; delete the trailing comma")
+	expect(t, err, "f.json:1: invalid character ',' at start of value; delete the trailing comma")
 	_, err = Decode("f.json", strings.NewReader("[\n{\"id\": \"a\"}, ]"))
-	expect(t, err, "f.json:2: invalid character ',' looking for beginning of value; delete the trailing comma")
+	expect(t, err, "f.json:2: invalid character ',' at start of value; delete the trailing comma")
 	_, err = Decode("f.json", strings.NewReader("{\"id\": \"a\"}\n\nx"))
 	expect(t, err, "f.json:3: unexpected data after the first JSON value")
 	_, err = Decode("f.json", strings.NewReader("{\"id\":\n'a'}"))
-	expect(t, err, `f.json:2: invalid character '\'' looking for beginning of value; use double quotes for strings`)
+	expect(t, err, `f.json:2: invalid character '\'' at start of value; use double quotes for strings`)
 }

@@ -1,8 +1,7 @@
 package cmdutil
 
 import (
-	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
@@ -29,9 +28,9 @@ func (env *Env) ReadPayload(text string) (core.Payload, error) {
 		}
 		data = read
 	}
-	var compact bytes.Buffer
-	if err := json.Compact(&compact, data); err != nil {
+	value := jsontext.Value(data)
+	if err := value.Compact(jsontext.AllowDuplicateNames(false), jsontext.AllowInvalidUTF8(false)); err != nil {
 		return core.Payload{}, Usagef("--payload: invalid JSON: %w; use '{\"key\":\"value\"}', @FILE, or \"-\" for standard input", err)
 	}
-	return core.RawJSON(compact.Bytes()), nil
+	return core.RawJSON(value), nil
 }
