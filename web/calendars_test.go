@@ -70,7 +70,7 @@ func TestCalendarFilterAndEmptyInput(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		const table = "Date,Name,Type\n2000-05-01,May Day,Public\n2000-10-31,Halloween,Observance\n"
-		b.shows("PUT", "calendars/us", table, "look like observances", true)
+		b.shows("PUT", "calendars/us", table, "observances and working days are left out", true)
 		b.shows("PUT", "calendars/us?exclude=observance", table, "Halloween", false)
 		for query, body := range map[string]string{"": "", "include=typo": table, "zone=Mars": table, "exclude=a": `{"days":[]}`} {
 			if w := b.send("PUT", "/api/v1/calendars/us?"+query, body); w.Code != http.StatusUnprocessableEntity {

@@ -14,15 +14,17 @@ const (
 	monthPattern   = `(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*`
 	weekdayPattern = `(?:(?:mon|tue|wed|thu|fri|sat|sun|(?:mon|tues|wednes|thurs|fri|satur|sun)day|mo|di|mi|do|fr|sa|so)\.?,? +)?`
 	datePattern    = weekdayPattern + `(\d{1,4}[-/.]\d\d?[-/.]\d{1,4}|\d\d?[ -]` + monthPattern + `[ -]\d{4}|` +
-		monthPattern + ` \d\d?,? \d{4})(?:[ T]00?:00(?::00(?:\.0+)?)?Z?)?`
+		monthPattern + ` \d\d?,? \d{4}|(?:19|20)\d{6})(?:[ T]00?:00(?::00(?:\.0+)?)?Z?)?`
 	rangePattern = `\s*(?:\.\.\.?|--?|[–—~/…]|to|through|until|till|bis)\s*`
 )
 
 var (
 	// leadingDates matches a date or a date range at the start of a string and captures the dates.
 	leadingDates = regexp.MustCompile(`(?i)^` + datePattern + `(?:` + rangePattern + datePattern + `)?`)
-	// strayDate matches a name that may hold another date, a time or the end of a range.
-	strayDate = regexp.MustCompile(`\d[-/.]\d\d?[-/.]\d|^\d\d?[-/.:]\d|^\d+$|^\.\.|^` + rangePattern + `\d`)
+	// strayDate matches a name that may hold another date or a time.
+	strayDate = regexp.MustCompile(`\d[-/.]\d\d?[-/.]\d|^\d\d?[-/.:]\d|^\d+$`)
+	// brokenRange matches a name that is the unreadable end of a range.
+	brokenRange = regexp.MustCompile(`^\.\.|^` + rangePattern + `\d[\d./-]*(?:\s|$)`)
 	// dayFirst and monthFirst match dates whose field order is unambiguous.
 	dayFirst   = regexp.MustCompile(`\b(?:1[3-9]|2\d|3[01])[-/]\d\d?[-/]\d{4}\b`)
 	monthFirst = regexp.MustCompile(`\b\d\d?[-/](?:1[3-9]|2\d|3[01])[-/]\d{4}\b`)
@@ -47,7 +49,7 @@ func isDates(cell string) bool { return cell != "" && leadingDates.FindString(ce
 // day parses a date. It records an error if the date is invalid or ambiguous.
 func (l *listReader) day(text string) (core.Day, bool) {
 	plain := strings.ReplaceAll(strings.ReplaceAll(text, "-", "/"), ",", "")
-	layouts := []string{"2006/1/2", "2006.1.2", "2.1.2006", "2/Jan/2006", "2 Jan 2006", "2 January 2006", "Jan 2 2006", "January 2 2006"}
+	layouts := []string{"2006/1/2", "20060102", "2006.1.2", "2.1.2006", "2/Jan/2006", "2 Jan 2006", "2 January 2006", "Jan 2 2006", "January 2 2006"}
 	if yearLast.MatchString(plain) {
 		if l.slashLayout() == "" {
 			l.fail(l.line, fmt.Sprintf("the date format of %q is ambiguous: the day or the month may come first", text), "write it like 2026-12-25")

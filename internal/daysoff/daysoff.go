@@ -2,8 +2,8 @@
 // iCalendar (.ics) files as exported by calendar programs and holiday sites, CSV tables and plain
 // lists of dates.
 //
-// In a table without a header, two dates and a name form a range, whereas three or more dates are separate
-// days. A row has at most 64 KiB.
+// In a table without a header, a row with two dates is rejected as ambiguous, whereas three or more dates
+// are separate days. A row has at most 64 KiB.
 //
 // In an iCalendar file, UTC times are converted to the zone in the options, or else to X-WR-TIMEZONE. Dates
 // before last year are ignored. Among events with one UID, the highest SEQUENCE wins. A file has at most

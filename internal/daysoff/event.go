@@ -53,6 +53,11 @@ func (b *builder) parseProperty(e *event, number int, line string) {
 	case "UID", "SUMMARY", "STATUS", "SEQUENCE", "DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "X-MICROSOFT-CDO-ALLDAYEVENT":
 	case "RECURRENCE-ID":
 		e.override = true
+	case "EXRULE":
+		if _, rule, _ := strings.Cut(line, ":"); strings.TrimSpace(rule) != "" {
+			b.reject(e, number, name, "EXRULE is not supported", "list the exceptions with EXDATE")
+		}
+		return
 	case "DESCRIPTION", "CATEGORIES", "LOCATION", "COMMENT":
 		_, value, _ := strings.Cut(line, ":")
 		e.details = append(append(e.details, ics.FromText(value)...), '\n')
@@ -116,10 +121,10 @@ func (b *builder) setTimes(e *event, number int, name, value, zone string) {
 		return
 	}
 	if strings.Contains(value, "/") {
-		b.warn("only the start of these periods is used", value)
+		b.reject(e, number, name, name+": periods are not supported", "write the event's dates as a plain list")
 	}
 	if name == "DTSTART" && e.start.given() || name == "DTEND" && e.end.given() || len(times) > 1 && !strings.HasSuffix(name, "DATE") {
-		b.warn("an event has several values for this property, and only one is used", name+":"+value)
+		b.reject(e, number, name, "the event has several values for "+name, "keep one of them")
 	}
 	switch name {
 	case "DTSTART":

@@ -1,7 +1,9 @@
 package daysoff
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -19,20 +21,41 @@ func filterTerms(terms []string) []string {
 	return clean
 }
 
-// selected reports whether an event or a row passes the filter.
+// selected reports whether an event or a row passes the filter and is not marked as a working day.
 func (b *builder) selected(name, details string) bool {
-	if len(b.include)+len(b.exclude) == 0 {
-		return true
-	}
 	included, excluded := b.matches(b.include, name, details), b.matches(b.exclude, name, details)
 	if excluded || !included && len(b.include) > 0 {
 		b.file.Filtered++
 		return false
 	}
+	if mark := workingMark(name, details); mark != "" && !b.matches(b.include, name, mark) {
+		b.warn("these observances and working days are left out (to exclude their dates, name them in the include filter)", cmp.Or(name, mark))
+		return false
+	}
 	return true
 }
 
+//nolint:gosmopolitan // Chinese holiday feeds use these words
+var (
+	workingLabel = regexp.MustCompile(`(?i)^(observance|gedenktag|not? (a )?(public |bank )?holiday|(work|working|business) ?day|kein feiertag|arbeitstag|werktag|工作日)$`)
+	workingName  = regexp.MustCompile(`补班|補班|補行上班|[(（]班[)）]`)
+)
+
+// workingMark returns the name, cell or line that marks an entry as a working day, or "".
+func workingMark(name, details string) string {
+	const longestLabel = 32
+	for text := range strings.Lines(name + "\n" + details) {
+		if text = strings.TrimSpace(text); len(text) <= longestLabel && workingLabel.MatchString(text) {
+			return text
+		}
+	}
+	return workingName.FindString(name)
+}
+
 func (b *builder) matches(terms []string, name, details string) bool {
+	if len(terms) == 0 {
+		return false
+	}
 	name, details = strings.ToLower(name), strings.ToLower(details)
 	found := false
 	for _, term := range terms {
@@ -52,8 +75,11 @@ func (b *builder) warnOfUnusedTerms() {
 	}
 }
 
-// warnOfWorkingDay reports an entry that a holiday feed marks as an observance or a working day.
+// warnOfWorkingDay reports an entry whose text only mentions an observance or a working day.
 func (b *builder) warnOfWorkingDay(name, details string) {
+	if workingMark(name, details) != "" { // the include filter has asked for it
+		return
+	}
 	const text = "these entries are treated as excluded dates but look like %s (to skip them, set the exclude filter to %q)"
 	for _, mark := range []string{"observance", "gedenktag"} {
 		if strings.Contains(strings.ToLower(name+"\n"+details), mark) {

@@ -39,10 +39,10 @@ func TestSampleFiles(t *testing.T) {
 	t.Parallel()
 	for _, c := range [][3]string{
 		{"ranges.days.txt", "2030-05-01\n2030-05-30\n2030-06-10\n2030-08-05..2030-08-16 summer break\n2030-12-23..2030-12-31 winter shutdown"},
-		{"from-to.days.csv", "2030-08-05..2030-08-16 Summer break\n2030-12-23..2030-12-31 Winter shutdown", "read as a range"},
-		{"observance.ics", newYear + "\n2030-10-31 Halloween", `exclude filter to "observance"): "Halloween"`},
-		{"older-version.ics", "2030-06-21 Works outing", "SEQUENCE"},
-		{"days-with-times.ics", "2030-12-24..2031-01-01 Winter shutdown", `local days): "May Day"`},
+		{"from-to.days.csv", "", "titles From and To"},
+		{"observance.ics", newYear, `name them in the include filter): "Halloween"`},
+		{"older-version.ics", "2030-06-21 Works outing"},
+		{"days-with-times.ics", "", `"May Day" is written in UTC`},
 		{"empty-rule.ics", newYear},
 		{"rare-rule.ics", newYear, "Rare feast"},
 		{"meeting-refuses-all.ics", newYear},
@@ -59,6 +59,7 @@ func TestFiltersAndZone(t *testing.T) {
 	text := sample(t, "observance.ics")
 	expect(t, text, Options{Exclude: []string{"OBSERVANCE"}}, newYear, "")
 	expect(t, text, Options{Include: []string{"public", ""}}, newYear, "")
+	expect(t, text, Options{Include: []string{"public", "halloween"}}, newYear+"\n2030-10-31 Halloween", "")
 	expect(t, text, Options{Include: []string{"name:public"}}, "", "match nothing")
 	text = sample(t, "days-with-times.ics")
 	const both = "2030-05-01 May Day\n2030-12-24..2031-01-01 Winter shutdown"
@@ -82,9 +83,14 @@ func TestInputIsUsedOrReported(t *testing.T) {
 		{"2030-01-01,\"x\n2030-01-02,y", day + "\n2030-01-02 y"},
 		{"2030-01-01, 2030-01-05", "", "2030-01-01..2030-01-05"},
 		{"2030-01-01 2030-01-05 x", "", "2030-01-01..2030-01-05"},
-		{"2030-01-01 - 05", "2030-01-01 - 05", "FIRST..LAST"},
-		{"2030-01-01 补班", "2030-01-01 补班", "working days"},
-		{calendar(start, "EXRULE:FREQ=DAILY"), day, "EXRULE"},
+		{"2030-01-01 - 05", "", "FIRST..LAST"},
+		{"2030-01-01 moved from 2.1.2030", `2030-01-01 "moved from 2.1.2030"`, "FIRST..LAST"},
+		{"2030-01-01 补班", "", "working days are left out"},
+		{"2030-01-01 last working day", "2030-01-01 last working day", "look like working days"},
+		{calendar(start, "EXRULE:FREQ=DAILY"), "", "EXRULE"},
+		{calendar(start, "RDATE;VALUE=PERIOD:20300201T000000/P3D"), "", "periods"},
+		{calendar(start, "DTSTART:20300102"), "", "several values"},
+		{strings.Replace(calendar(start), "VERSION:2.0", "METHOD:CANCEL", 1), "", "cancels"},
 		{calendar(start, "STATUS:TENTATIVE"), day, "TENTATIVE"},
 		{calendar(start+"T090000", "STATUS:TENTATIVE")},
 		{calendar(start) + "BEGIN:VTODO\nEND:VTODO", day, "VTODO"},

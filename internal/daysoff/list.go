@@ -31,6 +31,7 @@ type listReader struct {
 	started     bool     // a row with a date was read
 	titles      []string // lines without a date, which may be titles above a table
 	header      *header
+	run dailyRun
 	buffer      *bufio.Reader
 	slashLayout func() string
 }
@@ -94,14 +95,16 @@ func (l *listReader) plainLine(line string) bool {
 		l.ambiguousPair(dates, leadingDates.FindString(name))
 	case len(name) > 1 && name[0] == '"' && name[len(name)-1] == '"':
 		l.entry(dates, name[1:len(name)-1], "")
-	default:
+	case brokenRange.MatchString(name):
+		l.fail(l.line, fmt.Sprintf("%q is not the end of a range", timetext.Clip(name)), "write FIRST..LAST with two whole dates, or quote the name")
+	case !l.rejectsUnknownFlag([]string{name}):
 		l.entry(dates, name, "")
 	}
 	return true
 }
 
 func (l *listReader) ambiguousPair(first, second string) {
-	l.fail(l.line, "two dates may be a range or separate days", fmt.Sprintf("write %s..%s, or one date per line", first, second))
+	l.fail(l.line, "two dates may be a range or separate days", fmt.Sprintf("write %s..%s, or one date per line, or add a header row with the titles From and To", first, second))
 }
 
 func (l *listReader) noDate(text string) {
@@ -143,9 +146,9 @@ func (l *listReader) entry(dates, name, details string) {
 
 var needsQuotes = regexp.MustCompile(`^[#",;|]|\d[-/.]\d|\d.*\d{4}`)
 
-// QuoteName quotes a name if a list would otherwise read it as a date, a column or a comment.
+// QuoteName quotes a name if a list would otherwise read it as a date, a flag, a column or a comment.
 func QuoteName(name string) string {
-	if needsQuotes.MatchString(name) {
+	if needsQuotes.MatchString(name) || brokenRange.MatchString(name) || noWord.MatchString(name) {
 		return `"` + name + `"`
 	}
 	return name

@@ -48,6 +48,9 @@ func (b *builder) calendarProperty(number int, line string) {
 			b.fileZone = zone
 		}
 	case "METHOD", "CALSCALE":
+		if strings.EqualFold(value, "CANCEL") {
+			b.fail(number, "the file cancels its events", "export the calendar itself")
+		}
 		if !slices.Contains([]string{"PUBLISH", "REQUEST", "GREGORIAN"}, strings.ToUpper(value)) {
 			b.ignore(line)
 		}

@@ -8,7 +8,7 @@ import (
 )
 
 // latest removes events that a higher SEQUENCE of the same UID and occurrence supersedes.
-func (b *builder) latest(events []*event) []*event {
+func latest(events []*event) []*event {
 	type key struct {
 		uid        string
 		occurrence int64
@@ -19,17 +19,13 @@ func (b *builder) latest(events []*event) []*event {
 		highest[k] = max(highest[k], e.sequence)
 	}
 	return slices.DeleteFunc(events, func(e *event) bool {
-		old := e.uid != "" && e.sequence < highest[key{e.uid, e.recurrenceID.Unix()}]
-		if old {
-			b.warn("older versions of these events (same UID, lower SEQUENCE) are left out", e.name)
-		}
-		return old
+		return e.uid != "" && e.sequence < highest[key{e.uid, e.recurrenceID.Unix()}]
 	})
 }
 
 // addEvents converts events to excluded dates.
 func (b *builder) addEvents(events []*event) {
-	events = b.latest(events)
+	events = latest(events)
 	overrides := map[string][]*event{} // by UID
 	for _, e := range events {
 		if e.override && e.uid != "" {
@@ -40,9 +36,7 @@ func (b *builder) addEvents(events []*event) {
 		switch {
 		case b.full():
 			return
-		case !b.selected(e.name, string(e.details)):
-		case e.status == "CANCELLED":
-			b.warn("cancelled events are left out", e.name)
+		case !b.selected(e.name, string(e.details)), e.status == "CANCELLED":
 		case e.override:
 			b.addEvent(e, nil)
 		default:
@@ -65,7 +59,11 @@ func (b *builder) addEvent(e *event, overrides []*event) {
 	}
 	b.errs, e.errs = append(b.errs, e.errs...), nil
 	if problem != "" {
-		b.fail(e.line, fmt.Sprintf("the event %q %s", e.name, problem), "fix the event and export the calendar again")
+		remedy := "fix the event and export the calendar again"
+		if problem == needsZone {
+			remedy = "specify the time zone, which is --tz on the command line"
+		}
+		b.fail(e.line, fmt.Sprintf("the event %q %s", e.name, problem), remedy)
 		return
 	}
 	if !b.spend(e.line, len(overrides)*occurrenceCost) {

@@ -45,19 +45,21 @@ func (b *builder) span(e *event) (s span, problem string) {
 		first := e.start.day()
 		return span{first: first, start: first, days: max(1, int(moment{Time: roundUp(end), utc: e.start.utc}.day()-first))}, ""
 	}
-	return b.timedSpan(e, roundUp(end)), ""
+	return b.timedSpan(e, roundUp(end))
 }
 
+const needsZone = "is written in UTC, so its local days are unknown"
+
 // timedSpan returns the days that an event with times covers from midnight to midnight.
-func (b *builder) timedSpan(e *event, end time.Time) span {
+func (b *builder) timedSpan(e *event, end time.Time) (s span, problem string) {
 	start := e.start.Time
-	s := span{start: dayOf(start), clock: start.Sub(dayOf(start).In(time.UTC))}
+	s = span{start: dayOf(start), clock: start.Sub(dayOf(start).In(time.UTC))}
 	switch zone := cmp.Or(b.zone, b.fileZone); {
 	case e.end.given() && (e.start.utc != e.end.utc || e.startZone != e.endZone):
 		b.warn("these events start and end in different time zones, and their times are taken as written", e.name)
 	case !e.start.utc || atMidnight(start) && atMidnight(end):
 	case zone == nil:
-		b.warn("these events are written in UTC, so only whole UTC days count (set the time zone to get local days)", e.name)
+		return s, needsZone
 	default:
 		start, end = start.In(zone), roundUp(end.In(zone))
 	}
@@ -68,7 +70,7 @@ func (b *builder) timedSpan(e *event, end time.Time) span {
 	if s.days > 0 && (!atMidnight(start) || !atMidnight(end)) {
 		b.warn("these events start or end during a day, and only their whole days count", e.name)
 	}
-	return s
+	return s, ""
 }
 
 // roundUp treats 23:59 as the end of the day.

@@ -12,10 +12,12 @@ import (
 const delimiters = "\t;,|"
 
 // Column titles, in lower case and without separators.
+//
+//nolint:gosmopolitan // Chinese holiday tables use these words
 var (
-	startTitle = regexp.MustCompile(`^((start|from|begin|first|holiday)?(date|datum)s?|date(from|start)|start|from|begin|first(day)?|von|beginn|fecha)$`)
+	startTitle = regexp.MustCompile(`^((start|from|begin|first|holiday)?(date|datum)s?|date(from|start)|start|from|begin|first(day)?|von|beginn|fecha|(西元)?日期)$`)
 	endTitle   = regexp.MustCompile(`^((end|to|last)(date|datum|day)?|date(to|end)|until|through|bis|ende)$`)
-	nameTitle  = regexp.MustCompile(`^((holiday|event)?name|holiday|event|title|summary|subject|reason|feiertag|bezeichnung)$`)
+	nameTitle  = regexp.MustCompile(`^((holiday|event)?name|holiday|event|title|summary|subject|reason|feiertag|bezeichnung|備註)$`)
 	timeTitle  = regexp.MustCompile(`^(endtime|alldayevent)$`)
 )
 
@@ -23,14 +25,29 @@ var (
 type header struct {
 	titles           []string
 	start, end, name int
+	flags []flagColumn
 	delimiter        rune
 }
 
+// titleKey returns a column's title in lower case and without separators.
+func titleKey(title string) string {
+	words := strings.FieldsFunc(strings.ToLower(title), func(r rune) bool { return strings.ContainsRune(" _-?", r) })
+	return strings.Join(words, "")
+}
+
 func findColumn(titles []string, pattern *regexp.Regexp) int {
-	return slices.IndexFunc(titles, func(title string) bool {
-		words := strings.FieldsFunc(strings.ToLower(title), func(r rune) bool { return strings.ContainsRune(" _-", r) })
-		return pattern.MatchString(strings.Join(words, ""))
+	return slices.IndexFunc(titles, func(title string) bool { return pattern.MatchString(titleKey(title)) })
+}
+
+// nameColumn prefers a title such as "Name" to "Holiday", which may head a flag column.
+func nameColumn(titles []string) int {
+	other := slices.IndexFunc(titles, func(title string) bool {
+		return nameTitle.MatchString(titleKey(title)) && !holidayTitle.MatchString(titleKey(title))
 	})
+	if other >= 0 {
+		return other
+	}
+	return findColumn(titles, nameTitle)
 }
 
 // record reads the CSV record at the start of text and returns its length in bytes. If the table
@@ -88,7 +105,10 @@ func (l *listReader) row(cells []string, delimiter rune, line string) {
 const skippedTitles = "these lines above the table are ignored"
 
 func (l *listReader) setHeader(cells []string, delimiter rune) {
-	l.header = &header{cells, findColumn(cells, startTitle), findColumn(cells, endTitle), findColumn(cells, nameTitle), delimiter}
+	l.header = &header{
+		titles: cells, delimiter: delimiter, flags: flagColumns(cells),
+		start: findColumn(cells, startTitle), end: findColumn(cells, endTitle), name: nameColumn(cells),
+	}
 	l.errs = nil // the earlier lines turn out to be titles
 	for _, title := range l.titles {
 		l.warn(skippedTitles, title)
@@ -100,6 +120,11 @@ func (l *listReader) setHeader(cells []string, delimiter rune) {
 
 func (l *listReader) titledRow(cells []string) {
 	h := l.header
+	details := strings.Join(cells, "\n")
+	working, flagged := l.takeFlags(cells)
+	if working {
+		return
+	}
 	var start, end string
 	var names []string
 	for i, cell := range cells {
@@ -119,7 +144,23 @@ func (l *listReader) titledRow(cells []string) {
 		l.noDate(cmp.Or(start+end, strings.Join(cells, string(h.delimiter))))
 		return
 	}
-	l.entry(start+end, strings.Join(names, ", "), strings.Join(cells, "\n"))
+	name := strings.Join(names, ", ")
+	named := h.name >= 0 && h.name < len(cells) && cells[h.name] != "" && !noWord.MatchString(cells[h.name])
+	switch {
+	case flagged:
+		l.entry(start+end, name, details)
+	case named || !l.rejectsUnknownFlag(cells):
+		l.unflaggedEntry(start+end, name, cells)
+	}
+}
+
+// unflaggedEntry adds the entry of a row that does not specify whether its date is a holiday.
+func (l *listReader) unflaggedEntry(dates, name string, cells []string) {
+	before := len(l.file.Days)
+	l.entry(dates, name, strings.Join(cells, "\n"))
+	if len(l.file.Days) > before {
+		l.checkDailyRows(l.file.Days[before].Day, strings.Join(slices.DeleteFunc(slices.Clone(cells), isDates), "\n"))
+	}
 }
 
 // untitledRow reads a row of a table without a header. All text cells form the name.
@@ -136,16 +177,14 @@ func (l *listReader) untitledRow(cells []string) {
 			names = append(names, cell)
 		}
 	}
-	if joined := strings.Join(dates, ".."); len(dates) > 1 && isDates(joined) {
-		if len(names) == 0 {
-			l.ambiguousPair(dates[0], dates[1])
-			return
-		}
-		l.warn("two dates in a row are read as a range that includes both", joined)
-		dates = []string{joined}
+	if len(dates) > 1 && isDates(strings.Join(dates, "..")) {
+		l.ambiguousPair(dates[0], dates[1])
+		return
 	}
-	name := strings.Join(names, ", ")
+	if l.rejectsUnknownFlag(names) {
+		return
+	}
 	for _, text := range dates {
-		l.entry(text, name, "")
+		l.unflaggedEntry(text, strings.Join(names, ", "), names)
 	}
 }

@@ -25,12 +25,13 @@ func putCommand(env *cmdutil.Env) *cli.Command {
 		Usage:     "create or replace a calendar from a file",
 		ArgsUsage: "NAME FILE",
 		Description: `FILE is an iCalendar file (.ics), a CSV table or a plain list of dates. Use - for standard input.
-Only events that cover whole days are used. Recurring events are expanded for ten years. The new
-dates apply immediately to the jobs that use the calendar.
+Only events that cover whole days are used, and entries that are marked as observances or working
+days are left out. Recurring events are expanded for ten years. The new dates apply immediately to
+the jobs that use the calendar.
 
   belfry calendar put de holidays.ics --dry-run
   belfry calendar put de holidays.ics
-  belfry calendar put us google.ics --exclude observance
+  belfry calendar put us google.ics --exclude "Columbus Day"
   echo "2026-12-24..2026-12-31 shutdown" | belfry calendar put firm -`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would change, without storing the calendar"},
@@ -112,7 +113,7 @@ func (a *calendarChange) write(w io.Writer, left daysoff.Ahead, dry bool) { //no
 		fmt.Fprintln(w, "the filter removed", output.Plural(a.Filtered, "event"))
 	}
 	for _, warning := range a.Warnings {
-		fmt.Fprintln(w, "warning:", strings.NewReplacer("the exclude filter to", "--exclude", "set the time zone", "set --tz").Replace(warning))
+		fmt.Fprintln(w, "warning:", strings.NewReplacer("the exclude filter to", "--exclude", "the include filter", "--include").Replace(warning))
 	}
 	if a.Hours > 0 {
 		verb := map[bool]string{true: "was ignored because it does", false: "were ignored because they do"}[a.Hours == 1]
