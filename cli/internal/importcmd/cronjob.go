@@ -15,8 +15,7 @@ func cronJobCommand(env *cmdutil.Env) *cli.Command {
 		Usage:     "convert Kubernetes CronJobs to a job file",
 		ArgsUsage: "FILE",
 		Description: `FILE contains manifests in YAML or JSON. Use - for standard input. Resources other than CronJobs are
-listed and skipped. The command of each CronJob's first container becomes a program that belfry pods
-run.
+listed and skipped. The command of each CronJob's container becomes a program that belfry pods run.
 
   kubectl get cronjobs -o yaml | belfry import cronjob - > jobs.yaml`,
 		Flags: importFlags(),

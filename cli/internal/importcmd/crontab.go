@@ -18,8 +18,9 @@ func crontabCommand(env *cmdutil.Env) *cli.Command {
 the local time zone of its machine, so give that zone with --tz unless the crontab sets CRON_TZ.
 
   crontab -l | belfry import crontab - --tz Europe/Paris > jobs.yaml
-  belfry import crontab /etc/cron.d/backup --tz UTC --queue db1`,
+  belfry import crontab /etc/cron.d/backup --tz UTC --queue db1 --prefix db1/`,
 		Flags: cmdutil.JoinFlags(importFlags(), []cli.Flag{
+			&cli.StringFlag{Name: "prefix", Usage: "`TEXT` to put before each job ID, so that the jobs of different machines or users get different IDs"},
 			&cli.BoolFlag{Name: "system", Usage: "read the system crontab format, which has a user name before each command; by default the format is detected from the path and the content"},
 		}),
 		Action: func(c *cli.Context) error {
@@ -31,6 +32,7 @@ the local time zone of its machine, so give that zone with --tz unless the cront
 				kind = importer.System
 			}
 			return convertFile(env, c, func(name string, r io.Reader, opts importer.Options) (*importer.Result, error) {
+				opts.Prefix = c.String("prefix")
 				return importer.Crontab(name, r, kind, opts)
 			})
 		},

@@ -24,6 +24,9 @@ func New(env *cmdutil.Env) *cli.Command {
 needed. Differences in behaviour and settings that cannot be converted are listed next to each job
 in the file, and also on standard error.
 
+An entry is left out if it cannot be converted, or if its job would run without a condition or another
+guard. The command then writes the other jobs and exits with code 2.
+
   belfry import crontab /etc/crontab --tz Europe/Paris > jobs.yaml
   belfry job import jobs.yaml --dry-run`,
 		Subcommands: []*cli.Command{crontabCommand(env), cronJobCommand(env), timerCommand(env)},
@@ -89,5 +92,12 @@ func printResult(env *cmdutil.Env, file string, result *importer.Result) error {
 	for _, line := range result.Summary() {
 		fmt.Fprintln(env.Stderr, line)
 	}
-	return output.WrapWriteError(result.Write(env.Stdout))
+	if err := result.Write(env.Stdout); err != nil {
+		return output.WrapWriteError(err)
+	}
+	if _, lost := result.Count(); lost > 0 {
+		return cmdutil.Usagef("the job file is incomplete, because %d of %d entries were left out; correct them and convert again, or keep them in the old scheduler",
+			lost, len(result.Entries))
+	}
+	return nil
 }

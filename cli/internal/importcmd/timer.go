@@ -25,9 +25,7 @@ be the output of systemctl cat.
 
   belfry import timer /etc/systemd/system/backup.timer --tz Europe/Paris > jobs.yaml
   systemctl cat backup.timer backup.service | belfry import timer - --tz Europe/Paris`,
-		Flags: append(importFlags(),
-			&cli.BoolFlag{Name: "union", Usage: "combine the schedules of each timer in one job, instead of creating a job for each schedule"},
-		),
+		Flags: importFlags(),
 		Action: env.Action(runTimer),
 	}
 }
@@ -41,7 +39,6 @@ func runTimer(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	opts.Union = c.Bool("union")
 	inputs := unitInputs{env: env}
 	if err := inputs.collect(names); err != nil {
 		return cmdutil.Usagef("%w; give the paths of the .timer and .service files, or \"-\" for standard input", err)

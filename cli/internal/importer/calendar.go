@@ -25,7 +25,6 @@ func calendarWords() map[string]string {
 
 const (
 	withYear    = "cron expressions have no year field; remove the year, and set the job's not_before and not_after"
-	orUnion     = "; or pass --union to list each of its times in one job"
 	notCalendar = "this is not a valid systemd calendar event; run systemd-analyze calendar to see the error"
 	bothDays    = "the timer requires both a weekday and a day of month, but a cron expression fires when either matches; " +
 		"schedule the job by one of them, and check the other in the program"
@@ -91,24 +90,21 @@ func calendar(text string, opts Options) (s core.Schedule, lost string, err erro
 		return s, "cron expressions do not support fractions of a second", nil
 	}
 	if c.year != "*" {
-		s, lost = c.dated(opts.Union)
+		s, lost = c.dated()
 	} else {
 		s, lost = c.recurring()
 	}
 	return s, lost, nil
 }
 
-// dated converts a calendar event that has a year. Several instants need a union.
-func (c *calendarTime) dated(union bool) (s core.Schedule, lost string) {
+// dated converts a calendar event that has a year. Several instants become a union.
+func (c *calendarTime) dated() (s core.Schedule, lost string) {
 	if s, lost = c.once(); lost != withYear {
 		return s, lost
 	}
 	instants, ok := c.instants()
-	switch {
-	case !ok:
+	if !ok {
 		return s, withYear
-	case !union:
-		return s, withYear + orUnion
 	}
 	return instants, ""
 }

@@ -22,7 +22,7 @@ func TestCalendar(t *testing.T) {
 		"Mon *-*-1/2":                 "cron 0 0 */2 * MON UTC",
 		"2027-01-31 10:00 Asia/Seoul": "at 2027-01-31T01:00:00Z",
 		"Mon *-*-13":                  bothDays,
-		"2027..2030-01-01":            withYear + orUnion,
+		"2027..2030-01-01":            "at 2027-01-01T00:00:00Z; at 2028-01-01T00:00:00Z; at 2029-01-01T00:00:00Z; at 2030-01-01T00:00:00Z",
 		"2027..2030-*-01":             withYear,
 		"*-*-* 00:00:00.5":            "cron expressions do not support fractions of a second",
 		"every day":                   notCalendar,

@@ -16,7 +16,6 @@ type importCase struct {
 	text       string // default: the named file in testdata/cases
 	has, lacks string // substrings that the job file must and must not contain, separated by |
 	prints     string // output of the first job's command
-	union      bool   // sets Options.Union
 }
 
 func serviceWith(lines string) string {
@@ -36,8 +35,8 @@ func TestCrontabImport(t *testing.T) {
 	checkImports(t, []importCase{
 		{name: "seconds-and-year.crontab", has: "jobs: []|more than five time fields"},
 		{name: "user-column.crontab", has: "www-data is treated as a program|shop is treated as a program|deploy is treated as a program|--system"},
-		{name: "option-n.crontab", has: "the option -n is ignored", prints: "tidied\n"},
-		{name: "dropped.crontab", text: "MAILFROM=a\n-0 4 * * * x", has: `MAILFROM is ignored|leading "-" is ignored`, lacks: "numbered"},
+		{name: "option-n.crontab", prints: "tidied\n"},
+		{name: "dropped.crontab", text: "MAILFROM=a\n-0 4 * * * x", has: "id: x", lacks: "numbered|env:"},
 		{name: "twins.crontab", text: "@daily x a\n@daily x b", has: "id: x-2|named x are numbered in input order"},
 		{name: "percent-input.crontab", prints: "hello north\nhello south\n"},
 		{name: "percent-in-date.crontab", has: `ends at the first %|write \%`},
@@ -55,12 +54,13 @@ func TestTimerImport(t *testing.T) {
 		{name: "reset-of-times.units", has: "cron 0 5 * * SUN", lacks: "every 10m|OnBootSec"},
 		{name: "variable-with-words.units", prints: "[--archive][--quiet][end]"},
 		{name: "variable-from-file.units", prints: "[renew][-v][*]"},
-		{name: "specifier-outside-command.units", has: "80%|specifier %h", lacks: "%%"},
+		{name: "specifier-outside-command.units", has: "jobs: []|specifier %h"},
 		{name: "output-to-file.units", has: "StandardOutput=truncate:/var/backups/tables.txt"},
 		{name: "pulls-in-others.units", has: "snap-thin-out.service|snap-upload.service|page-somebody.service"},
 		{name: "start-timeout.units", has: "id: crunch", lacks: "timeout:"},
 		{name: "semicolon.units", prints: "first\nsecond\n"},
 		{name: "calendar-left-out.units", has: "0 19 * * THU#1,THU#3|0 17 * * FRIL|0 23 L,L-1 * *|at 2030-06-01T00:00:00Z"},
+		{name: "percent.units", text: serviceWith("Environment=A=80%%\nExecStart=printenv A"), prints: "80%\n"},
 		{name: "escapes.units", text: serviceWith(`ExecStart=printf [%%s] \; ";" a\.b \xc3\xa9 %j ""`), prints: `[;][;][a\.b][é][b][]`},
 		{name: "embedded.units", text: serviceWith(`ExecStart=printf [%%s] "a ${RENEW_FLAGS}'" $$X`), prints: "[a -v *'][$X]"},
 		{name: "prefixes.units", text: serviceWith("Environment=A=1\nExecStart=:@echo x ${A}"), has: "argv[0]", prints: "${A}\n"},
@@ -68,7 +68,7 @@ func TestTimerImport(t *testing.T) {
 		{name: "quote.units", text: serviceWith(`ExecStart=echo "a`), has: "jobs: []|unclosed quote"},
 		{name: "oneshot.units", text: serviceWith("Type=oneshot\nExecStart=x\nTimeoutSec=9\nRuntimeMaxSec=1"), has: "timeout: 9s"},
 		{name: "shared.units", text: serviceWith("ExecStart=printenv A\n\n# /x/service.d/a.conf\n[Service]\nEnvironment=A=1"), prints: "1\n"},
-		{name: "month.units", text: timerWith("OnUnitActiveSec=1M\nOnUnitActiveSec=2M"), has: "every 730h30m|shortest"},
+		{name: "month.units", text: timerWith("OnUnitActiveSec=1M\nOnUnitActiveSec=2M"), has: "every 730h30m", lacks: "left out"},
 		{name: "two-times.units", text: timerWith("OnCalendar=daily 04:00"), has: "jobs: []"},
 		{name: "no-time.units", text: timerWith("oncalendar=daily"), has: "has no OnCalendar"},
 		{
@@ -86,7 +86,7 @@ func TestCronJobImport(t *testing.T) {
 		{name: "pod-deadline.cronjob.yaml", has: "timeout: 1m", lacks: "not imported"},
 		{name: "namespaces.cronjob.yaml", has: "id: reset-2|namespace: trial|namespace: live"},
 		{name: "api-list.cronjob.json", prints: "tidy\n"},
-		{name: "weekend.cronjob", text: cronJobWith("0 3 * * 1-5", ""), has: "until: 72h"},
+		{name: "weekend.cronjob", text: cronJobWith("0 3 * * 1-5", ""), has: "id: a", lacks: "misfire"},
 		{
 			name: "escapes.cronjob", prints: "[/\U0001F600][\\/]",
 			text: `{"kind": "CronJob", "metadata": {"name": "a"}, "spec": {"schedule": "@daily", "jobTemplate": {"spec": {"template":
@@ -131,7 +131,7 @@ func checkImports(t *testing.T, cases []importCase) {
 }
 
 func (c importCase) read() (*Result, error) {
-	text, opts := c.text, Options{Zone: "UTC", Union: c.union}
+	text, opts := c.text, Options{Zone: "UTC"}
 	if text == "" {
 		data, err := os.ReadFile("testdata/cases/" + c.name)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 type podSpec struct {
 	Containers     []container `yaml:"containers"`
 	InitContainers []container `yaml:"initContainers"`
+	Gates []any `yaml:"schedulingGates"`
 	Deadline       int64       `yaml:"activeDeadlineSeconds"`
 	Other          otherFields `yaml:",inline"`
 }
@@ -55,7 +56,8 @@ func (p *podSpec) setCommand(e *Entry) {
 		for i := range others {
 			names[i] = others[i].Name
 		}
-		e.remark("only the first container is imported; these containers are left out: %s", strings.Join(names, ", "))
+		e.leaveOut("the job would run without these containers: %s; move their work into the first container's command and remove them",
+			strings.Join(names, ", "))
 	}
 	env := c.environment(e)
 	if len(c.Mounts) > 0 {
@@ -69,6 +71,7 @@ func (p *podSpec) setCommand(e *Entry) {
 	for i := range argv {
 		argv[i] = env.expand(e, "the command", argv[i])
 	}
+	e.requireDir(c.Dir, strings.Join(argv, " "), "use absolute paths, or set workingDir")
 	e.setCommand(handlers.ExecPayload{Argv: argv, Dir: c.Dir, Env: env.values})
 }
 
@@ -132,8 +135,10 @@ func (env *containerEnv) expand(e *Entry, place, text string) string {
 			env.inserted += len(value)
 			return value
 		case slices.Contains(env.external, name) || serviceVariable.MatchString(name):
-			e.remark("%s contains %s, which Kubernetes expands but belfry does not; %s", place, ref, readFromPod(name))
-		case env.envFrom && envName.MatchString(name):
+			e.leaveOut("%s contains %s, which Kubernetes expands but belfry does not; %s", place, ref, readFromPod(name))
+		case env.envFrom && envName.MatchString(name) && name == strings.ToUpper(name):
+			e.leaveOut("%s contains %s, which envFrom may define; %s", place, ref, readFromPod(name))
+		case env.envFrom && envName.MatchString(name): // probably a shell's command substitution
 			e.remark("%s contains %s; if envFrom defined that variable, %s", place, ref, readFromPod(name))
 		}
 		return ref

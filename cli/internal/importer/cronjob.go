@@ -43,6 +43,7 @@ type jobSpec struct {
 	Deadline    int64 `yaml:"activeDeadlineSeconds"`
 	Parallelism *int  `yaml:"parallelism"`
 	Completions *int  `yaml:"completions"`
+	Suspend bool `yaml:"suspend"`
 	Template    struct {
 		Metadata otherFields `yaml:"metadata"`
 		Spec     podSpec     `yaml:"spec"`
@@ -57,7 +58,8 @@ type jobSpec struct {
 //
 // concurrencyPolicy becomes the overlap policy, startingDeadlineSeconds becomes misfire.until, backoffLimit
 // becomes retry.max, suspend becomes a pause, and the namespace becomes a label. activeDeadlineSeconds
-// becomes the timeout of each attempt. A CronJob that relies on its image's entrypoint is not converted.
+// becomes the timeout of each attempt. A CronJob is not converted if it has several containers or relies on
+// its image's entrypoint.
 //
 // These settings are dropped without a comment: status, labels, annotations outside the pod template,
 // server-generated metadata and defaults, history limits, ttlSecondsAfterFinished, restartPolicy, and the
@@ -125,16 +127,17 @@ func (c *cronJob) policies(e *Entry) {
 	case "Replace":
 		e.Job.Overlap = core.OverlapReplace
 	case "Forbid":
-		e.remark("with concurrencyPolicy Forbid, Kubernetes could start an overlapping run after the previous run ended, but belfry skips it; set overlap: queue to run it")
+		if c.Spec.Deadline == nil { // Kubernetes starts the latest missed run when the previous one ends
+			e.Job.Overlap = core.OverlapQueue
+		}
 	default:
-		e.remark("concurrencyPolicy %q is unknown; overlapping runs are skipped", c.Spec.Concurrency)
+		e.leaveOut("concurrencyPolicy %q is unknown; use Allow, Forbid or Replace", c.Spec.Concurrency)
 	}
 	if c.Spec.Suspend {
 		e.Paused = "suspended in Kubernetes"
 	}
-	e.Job.Misfire.Until = catchUp(e.Job.Schedule)
 	if d := c.Spec.Deadline; d != nil && *d <= 0 {
-		e.remark("startingDeadlineSeconds: %d is not imported, because no run can meet it", *d)
+		e.leaveOut("no run can meet startingDeadlineSeconds: %d; remove that field", *d)
 	} else if d != nil {
 		limit := time.Duration(*d) * time.Second
 		e.Job.Misfire.Until = limit
@@ -162,26 +165,9 @@ func (job *jobSpec) attempts(e *Entry) {
 		e.Job.Timeout = pod
 	}
 	if job.Parallelism != nil && *job.Parallelism != 1 || job.Completions != nil && *job.Completions != 1 {
-		e.remark("parallelism and completions are not imported; each fire time is one run")
+		e.leaveOut("a fire time is one run, so parallelism and completions must be 1; remove those fields")
 	}
-}
-
-// catchUp returns a misfire window that lets a missed run start at any time before the next fire
-// time. The window is the longest gap between fire times, rounded to whole days. catchUp returns 0
-// if the default window of one day is enough.
-func catchUp(s core.Schedule) time.Duration {
-	const day = 24 * time.Hour
-	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) // fixed, to keep the output reproducible
-	var longest time.Duration
-	for at := s.Next(start); !at.IsZero() && at.Sub(start) < 4*366*day; {
-		next := s.Next(at.Add(day - 2*time.Hour)) // One sample a day is enough, even if clocks change.
-		if next.IsZero() {
-			break
-		}
-		longest, at = max(longest, next.Sub(at)), next
+	if job.Suspend || len(job.Template.Spec.Gates) > 0 {
+		e.leaveOut("suspend or schedulingGates in the job template makes each run wait for a controller; remove that field")
 	}
-	if longest < 2*day-time.Hour {
-		return 0
-	}
-	return (longest + day - 2*time.Hour).Truncate(day)
 }

@@ -110,8 +110,7 @@ func (t *crontabParser) set(name, value string) {
 		t.zone = value
 	case "MAILTO":
 		t.silent = value == "" && (t.silent || len(t.result.Entries) == 0)
-	case "MAILFROM", "CONTENT_TYPE", "CONTENT_TRANSFER_ENCODING":
-		t.result.Differs = append(t.result.Differs, name+" is ignored, because it affects only cron's mail")
+	case "MAILFROM", "CONTENT_TYPE", "CONTENT_TRANSFER_ENCODING": // these affect only cron's mail
 	case "RANDOM_DELAY": // a cronie setting, in minutes
 		var ok bool
 		if t.delay, ok = timetext.Duration(value + "m"); !ok {
@@ -129,9 +128,6 @@ func (t *crontabParser) read(e *Entry, line string) error {
 	if m == nil {
 		e.Lost = "the line is neither a setting nor five time fields followed by a command"
 		return nil
-	}
-	if strings.HasPrefix(line, "-") {
-		e.remark(`the leading "-" is ignored, because belfry records every run`)
 	}
 	times, command := m[1], m[2]
 	if extraField.MatchString(command) {
@@ -177,10 +173,10 @@ func (t *crontabParser) cutUser(e *Entry, command string) string {
 	return who[2]
 }
 
-// cutOptions removes the options of cronie and the BSDs.
+// cutOptions removes the options of cronie and the BSDs. They suppress mail, logging or overlapping
+// runs, so a job needs none of them.
 func cutOptions(e *Entry, command string) string {
 	for m := option.FindStringSubmatch(command); m != nil; m = option.FindStringSubmatch(command) {
-		e.remark("the option %s is ignored, because belfry mails no output, records every run and skips overlapping runs by default", m[1])
 		command = m[2]
 	}
 	if strings.HasPrefix(command, "-") {
@@ -199,7 +195,7 @@ func (t *crontabParser) command(e *Entry, whole string) {
 		input += "\n"
 	}
 	if continues(line) {
-		e.remark("the command ends with a backslash, but the next line is not joined to it; write the command on one line")
+		e.leaveOut("the command ends with a backslash, but cron does not join the next line to it; write the command on one line")
 	}
 	p := handlers.ExecPayload{Argv: []string{line}, Shell: true, Stdin: input, Env: maps.Clone(t.env), Dir: t.env["HOME"]}
 	for name, value := range t.settings {
@@ -217,10 +213,7 @@ func (t *crontabParser) command(e *Entry, whole string) {
 	default:
 		p.Argv, p.Shell = []string{shell, "-c", line}, false
 	}
-	first, _, _ := strings.Cut(line, " ")
-	if p.Dir == "" && strings.Contains(first, "/") && !strings.ContainsAny(first[:1], "/~$\"'[") {
-		e.remark("cron resolved %s relative to the user's home directory; use an absolute path, or add dir to the payload", first)
-	}
+	e.requireDir(p.Dir, line, "use absolute paths, or set HOME in the crontab")
 	e.setCommand(p)
 }
 

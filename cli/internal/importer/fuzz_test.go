@@ -33,7 +33,6 @@ func FuzzFiles(f *testing.F) {
 			"crontab": func() (*Result, error) { return Crontab("", strings.NewReader(text), Guess, opts) },
 			"cronjob": func() (*Result, error) { return CronJob(strings.NewReader(text), opts) },
 			"timer":   func() (*Result, error) { return Timers([]Unit{{"x.timer", text}}, opts) },
-			"union":   func() (*Result, error) { return Timers([]Unit{{"x.timer", text}}, Options{Zone: "UTC", Union: true}) },
 		} {
 			result, err := read()
 			if err != nil {

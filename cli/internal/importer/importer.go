@@ -1,12 +1,14 @@
 // Package importer converts crontabs, Kubernetes CronJobs and systemd timers to a job file.
 //
-// The importer drops nothing silently. Comments in the job file describe each difference in
-// behavior and each entry that could not be converted.
+// The importer drops nothing silently. It leaves out an entry whose job would run when the original
+// would not, or would run another command. Comments in the job file describe each such entry, and each
+// remaining difference in behavior.
 package importer
 
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,7 +27,7 @@ const MaxLength = 16 << 20
 type Options struct {
 	Zone  string // default time zone; if "", a schedule without a zone causes [ErrZone]
 	Queue string // queue for all jobs; "" means the default queue
-	Union bool   // combine the schedules of a systemd timer in one job
+	Prefix string // start of every job ID
 }
 
 // A Result holds the conversion of one file, or of several related files.
@@ -42,12 +44,35 @@ type Entry struct {
 	Paused  string   // reason for importing the job paused; "" if it is not paused
 	Differs []string // differences in behavior, with remedies
 	Lost    string   // why the entry could not be converted, with a remedy; "" on success
+
+	service string // the systemd service that the job replaces
 }
 
 // remark records a difference in behavior, unless the entry already has the same remark.
 func (e *Entry) remark(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(e.Differs, text) {
 		e.Differs = append(e.Differs, text)
+	}
+}
+
+// leaveOut marks the entry as not converted. It keeps the first reason.
+func (e *Entry) leaveOut(format string, args ...any) {
+	if e.Lost == "" {
+		e.Lost = fmt.Sprintf(format, args...)
+	}
+}
+
+var (
+	// relativePath matches a relative program such as bin/clean, and the arguments ".", "./x" and "../x".
+	relativePath = regexp.MustCompile(`^[\w.-]+/\S*|(?:^|[\s=>])\.\.?/\S*|\w\s+\.\.?(?:\s|$)`)
+	changesDir   = regexp.MustCompile(`\b(?:cd|pushd)\b|\s(?:-C|--chdir|--directory)[\s=]`)
+)
+
+// requireDir leaves the entry out if dir is empty and the command line evidently depends on its
+// working directory, because the command would act on the pod's directory instead.
+func (e *Entry) requireDir(dir, line, remedy string) {
+	if dir == "" && relativePath.MatchString(line) && !changesDir.MatchString(line) {
+		e.leaveOut("the command has a relative path, but the input does not specify its working directory; %s", remedy)
 	}
 }
 
@@ -68,8 +93,9 @@ func (r *Result) finalize(opts Options) {
 		if e.Lost != "" {
 			continue
 		}
+		e.Job.ID = opts.Prefix + e.Job.ID
 		e.Job.Queue = opts.Queue
-		if err := e.Job.Validate(); err != nil {
+		if err := errors.Join(e.Job.Validate(), handlers.Check(&e.Job)); err != nil {
 			e.Lost = strings.ReplaceAll(err.Error(), "\n", "; ")
 			continue
 		}
@@ -99,7 +125,7 @@ func (r *Result) Count() (jobs, lost int) {
 
 const intervalRemark = "the interval was measured from the previous run, but belfry aligns intervals to the Unix epoch so that all pods agree"
 
-const misfireRemark = "cron dropped runs that it missed during downtime, but belfry runs the latest missed fire time up to a day late; " +
+const misfireRemark = "cron dropped runs that it missed during downtime, but belfry runs the latest missed fire time afterwards; " +
 	"set misfire: {mode: skip} to drop it"
 
 // placementRemark returns a remark that explains which pods will run the jobs.

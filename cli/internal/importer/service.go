@@ -23,9 +23,9 @@ func (u *unit) setCommand(e *Entry) {
 	p.Argv, p.Shell = program(commands)
 	p.Dir = u.specifiers(e, strings.TrimPrefix(u.last("Service.WorkingDirectory"), "-"))
 	if p.Dir == "~" {
-		p.Dir = ""
-		e.remark("the service ran in its user's home directory; add dir to the payload")
+		e.leaveOut("the service ran in its user's home directory; set WorkingDirectory to that directory's path")
 	}
+	e.requireDir(p.Dir, strings.Join(p.Argv, " "), "use absolute paths, or set WorkingDirectory")
 	if e.Job.Timeout = u.timeout(e); e.Job.Timeout > 0 && len(commands) > 1 {
 		e.remark("systemd applied the timeout to each command separately, but belfry applies it to all commands together")
 	}
@@ -41,7 +41,7 @@ func (u *unit) environment(e *Entry) map[string]string {
 	for _, line := range u.all("Service.Environment") {
 		words, closed := splitWords(line)
 		if !closed {
-			e.remark("Environment has an unclosed quote; check env in the payload")
+			e.leaveOut("Environment has an unclosed quote")
 		}
 		for _, w := range words {
 			name, value, ok := strings.Cut(u.specifiers(e, w.text), "=")

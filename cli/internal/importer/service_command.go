@@ -110,7 +110,7 @@ func (r commandReader) whole(c *command, name string) {
 			c.add(w.text)
 		}
 	case variableName.MatchString(name):
-		c.script = append(c.script, r.deferred(c, "$"+name))
+		c.script = append(c.script, r.deferred(c, name))
 		r.entry.remark("$%s is split at every space; if its value contains quotes, list the arguments explicitly", name)
 	default:
 		r.entry.remark("the argument $%s is dropped because systemd reads all of it as a variable name; use ${NAME}", name)
@@ -131,7 +131,7 @@ func (r commandReader) embedded(c *command, arg string) {
 		case known:
 			literal.WriteString(value)
 		default:
-			script.WriteString(quotePart(literal.String()) + `"` + r.deferred(c, ref) + `"`)
+			script.WriteString(quotePart(literal.String()) + `"` + r.deferred(c, strings.Trim(ref, "${}")) + `"`)
 			literal.Reset()
 		}
 	}
@@ -142,9 +142,10 @@ func (r commandReader) embedded(c *command, arg string) {
 	}
 }
 
-// deferred leaves the expansion of a variable to the shell, and returns ref.
-func (r commandReader) deferred(c *command, ref string) string {
+// deferred leaves the expansion of a variable to the shell, and returns the reference. The run fails
+// if the pod lacks the variable, because a command such as rm -r ${DIR}/ must not run without it.
+func (r commandReader) deferred(c *command, name string) string {
 	c.dynamic = true
-	r.entry.remark("a shell reads %s from the pod's environment at each run", ref)
-	return ref
+	r.entry.remark("a shell reads $%s from the pod's environment at each run, so set the variable there, even if it is empty", name)
+	return "${" + name + "?}"
 }

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,10 +15,10 @@ type Unit struct{ Name, Text string }
 
 // Timers converts systemd timers, and the services that they start, to jobs.
 //
-// Each OnCalendar line becomes a job, unless [Options.Union] combines them. That option also converts a line
-// with a four-digit year and up to 16 times. OnUnitActiveSec becomes a fixed interval, and OnUnitInactiveSec
-// an interval after completion, which is always a separate job. Only the shortest of several intervals is
-// converted, and a timer that counts only from boot is not.
+// The schedules of a timer are combined in one job. OnUnitActiveSec becomes a fixed interval, and
+// OnUnitInactiveSec an interval after completion, which is always a separate job. Only the shortest of
+// several intervals is converted, and a timer that counts only from boot is not. Jobs that start the same
+// service share a concurrency group, because systemd never runs a service twice at once.
 //
 // Persistent becomes the misfire policy, and RandomizedDelaySec the jitter. RuntimeMaxSec, or TimeoutStartSec
 // for a oneshot service, becomes the timeout. Restart is not converted. Settings that do not affect the job,
@@ -32,8 +33,12 @@ func Timers(files []Unit, opts Options) (*Result, error) {
 		}
 		result.Entries = append(result.Entries, entries...)
 	}
+	groupByService(result.Entries)
 	if len(result.Entries) > 0 {
-		result.Differs = timerRemarks(result.Entries, opts)
+		result.Differs = []string{
+			opts.placementRemark(),
+			"systemd ran services without WorkingDirectory in / or the user's home directory, but belfry runs them in the pod's working directory unless the payload sets dir",
+		}
 	}
 	if unused := units.unused(); len(unused) > 0 {
 		result.Differs = append(result.Differs, "these inputs do not belong to any timer and are not imported: "+strings.Join(unused, ", "))
@@ -42,18 +47,22 @@ func Timers(files []Unit, opts Options) (*Result, error) {
 	return &result, nil
 }
 
-// timerRemarks returns the differences in behavior that are not specific to one timer.
-func timerRemarks(entries []Entry, opts Options) []string {
-	remarks := []string{opts.placementRemark()}
-	if slices.ContainsFunc(entries, func(e Entry) bool { return !e.afterCompletion() }) {
-		remarks = append(remarks,
-			"if a timer elapsed during a run, systemd could start the service afterwards, but belfry skips that fire time unless you set overlap: queue")
+// groupByService keeps the jobs that start one service from running concurrently.
+func groupByService(entries []Entry) {
+	jobs := map[string]int{}
+	for i := range entries {
+		if entries[i].Lost == "" {
+			jobs[entries[i].service]++
+		}
 	}
-	return append(remarks,
-		"systemd ran services without WorkingDirectory in / or the user's home directory, but belfry runs them in the pod's working directory unless the payload sets dir")
+	for i := range entries {
+		if e := &entries[i]; jobs[e.service] > 1 {
+			e.Job.Group, e.Job.GroupLimit = sanitizeID(e.service), 1
+		}
+	}
 }
 
-// timer returns an entry for each schedule of a timer, or for each union with [Options.Union].
+// timer returns an entry for each job of a timer, and for each schedule that cannot be converted.
 func timer(t *unit, units *unitSet, opts Options) ([]Entry, error) {
 	entries, err := t.calendars(opts)
 	if err != nil {
@@ -62,10 +71,7 @@ func timer(t *unit, units *unitSet, opts Options) ([]Entry, error) {
 	if entries = append(entries, t.interval()...); len(entries) == 0 {
 		entries = []Entry{t.unscheduled()}
 	}
-	if opts.Union {
-		entries = combineSchedules(entries)
-	}
-	separate := separateJobsRemark(entries, opts)
+	entries = combineSchedules(entries)
 	service := units.load(t.service())
 	for i := range entries {
 		e := &entries[i]
@@ -78,9 +84,12 @@ func timer(t *unit, units *unitSet, opts Options) ([]Entry, error) {
 		}
 		e.Job.ID = sanitizeID(t.stem())
 		e.Job.Jitter = t.duration("Timer.RandomizedDelaySec")
-		if separate != "" {
-			e.remark("%s", separate)
+		e.service = service.stem()
+		if !e.afterCompletion() && !t.isTrue("Timer.DeferReactivation") {
+			e.Job.Overlap = core.OverlapQueue // a timer that elapses during a run starts the service afterwards
 		}
+		t.checkGuards(e)
+		service.checkGuards(e)
 		service.setCommand(e)
 		t.report(e)
 		service.report(e)
@@ -95,19 +104,16 @@ func (u *unit) calendars(opts Options) ([]Entry, error) {
 	seen := make(map[string]bool)
 	for _, text := range u.all("Timer.OnCalendar") {
 		e := Entry{From: u.name, Text: "OnCalendar=" + text}
-		var err error
-		if e.Job.Schedule, e.Lost, err = calendar(u.specifiers(&e, text), opts); err != nil {
+		schedule, lost, err := calendar(u.specifiers(&e, text), opts)
+		if err != nil {
 			return nil, err
 		}
+		e.Job.Schedule, e.Lost = schedule, cmp.Or(e.Lost, lost)
 		if e.Lost == "" && seen[e.Job.Schedule.String()] {
 			continue // systemd starts the service only once.
 		}
 		seen[e.Job.Schedule.String()] = true
-		if persistent {
-			for _, part := range e.Job.Schedule.Parts() {
-				e.Job.Misfire.Until = max(e.Job.Misfire.Until, catchUp(part))
-			}
-		} else {
+		if !persistent {
 			e.Job.Misfire.Mode = core.MisfireSkip
 		}
 		entries = append(entries, e)

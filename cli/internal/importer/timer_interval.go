@@ -13,35 +13,35 @@ const (
 
 const firstRunRemark = "the job first runs as soon as it is imported, and a reboot does not start it; set not_before to delay the first run"
 
-// interval returns an entry for each OnUnitActiveSec and OnUnitInactiveSec directive. Only the
-// shortest interval becomes a job, because every run restarts all intervals. OnUnitActiveSec wins a
-// tie, because it elapses first.
+// interval returns an entry for the shortest OnUnitActiveSec or OnUnitInactiveSec, because every run
+// restarts all intervals, and one for each invalid interval. OnUnitActiveSec wins a tie, because it
+// elapses first.
 func (u *unit) interval() []Entry {
 	var (
 		entries     []Entry
+		best        Entry
 		shortest    time.Duration
 		shortestKey string
-		best        int
 	)
 	for _, key := range []string{sinceStart, sinceEnd} {
 		for _, text := range u.all("Timer." + key) {
-			e := Entry{From: u.name, Text: key + "=" + text, Lost: key + "=" + text + ": only the timer's shortest interval is imported"}
+			e := Entry{From: u.name, Text: key + "=" + text}
 			if d, ok := timespan(u.specifiers(&e, text)); !ok || d == 0 {
-				e.Lost = text + " is not a positive time span"
+				e.leaveOut("%s is not a positive time span", text)
+				entries = append(entries, e)
 			} else if shortest == 0 || d < shortest {
 				shortest = d
 				shortestKey = key
-				best = len(entries)
+				best = e
 			}
-			entries = append(entries, e)
 		}
 	}
 	if shortest == 0 {
 		return entries
 	}
 
-	e := &entries[best]
-	e.Lost = ""
+	entries = append(entries, best)
+	e := &entries[len(entries)-1]
 	if shortestKey == sinceStart {
 		e.Job.Schedule = core.Every(shortest)
 		e.remark(intervalRemark)

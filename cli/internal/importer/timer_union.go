@@ -14,6 +14,9 @@ func combineSchedules(entries []Entry) []Entry {
 		e := &entries[i]
 		target := unionTarget(combined, e)
 		if target == nil {
+			if e.isFixed() && slices.ContainsFunc(combined, Entry.isFixed) {
+				e.remark("the timer has more schedules than one job can combine, so it becomes several jobs; a time that two of them share fires twice")
+			}
 			combined = append(combined, *e)
 			continue
 		}
@@ -35,12 +38,10 @@ func unionTarget(entries []Entry, e *Entry) *Entry {
 	return nil
 }
 
-// absorb adds the schedule and the remarks of other to e. The job keeps its misfire mode, and
-// catches up for as long as either entry would.
+// absorb adds the schedule and the remarks of other to e. The job keeps its misfire mode.
 func (e *Entry) absorb(other *Entry) {
 	e.Text += "; " + other.Text
 	e.Job.Schedule = core.Union(e.Job.Schedule, other.Job.Schedule)
-	e.Job.Misfire.Until = max(e.Job.Misfire.Until, other.Job.Misfire.Until)
 	for _, text := range other.Differs {
 		e.remark("%s", text)
 	}
@@ -49,23 +50,5 @@ func (e *Entry) absorb(other *Entry) {
 	}
 }
 
-// separateJobsRemark explains why a timer has become several jobs. It returns "" if it has not.
-func separateJobsRemark(entries []Entry, opts Options) string {
-	jobs := slices.DeleteFunc(slices.Clone(entries), Entry.unusable)
-	fixed := slices.DeleteFunc(slices.Clone(jobs), func(e Entry) bool { return e.afterCompletion() })
-	const separate = "the timer has several schedules and each becomes a separate job, so their runs can overlap"
-	switch {
-	case len(jobs) < 2:
-		return ""
-	case len(fixed) < 2:
-		return "an interval after completion cannot be combined with other schedules, so it becomes a separate job; " +
-			"put the timer's jobs in one group to keep their runs from overlapping"
-	case opts.Union:
-		return "the timer has more schedules than one job can combine, so it becomes several jobs; " +
-			"their runs can overlap, and a time that two of the jobs share fires twice"
-	}
-	return separate + "; pass --union to combine them in one job"
-}
-
-// unusable reports whether the entry has no valid schedule.
-func (e Entry) unusable() bool { return e.Lost != "" || e.Job.Schedule.Err() != nil }
+// isFixed reports whether the entry has a valid schedule that a union can contain.
+func (e Entry) isFixed() bool { return e.Lost == "" && e.Job.Schedule.Err() == nil && !e.afterCompletion() }

@@ -113,9 +113,6 @@ func (u *unit) report(e *Entry) {
 	if len(u.malformed) > 0 {
 		e.remark("these lines of %s are ignored because they are not directives in a section: %q", u.name, u.malformed)
 	}
-	if !u.found {
-		e.remark("only drop-ins of %s were read; pass its main file too", u.name)
-	}
 }
 
 // service returns the name of the unit that a timer starts.
@@ -133,8 +130,8 @@ var (
 	nameEscape = regexp.MustCompile(`\\x[0-9a-fA-F]{2}`)
 )
 
-// specifiers expands the systemd specifiers, such as %i, that depend only on the unit's name. It
-// adds a remark for every other specifier.
+// specifiers expands the systemd specifiers, such as %i, that depend only on the unit's name. Any
+// other specifier leaves the entry out.
 func (u *unit) specifiers(e *Entry, text string) string {
 	prefix, instance, _ := strings.Cut(u.stem(), "@")
 	final := prefix[strings.LastIndex(prefix, "-")+1:]
@@ -144,7 +141,7 @@ func (u *unit) specifiers(e *Entry, text string) string {
 			"%p": prefix, "%P": unescapeName(prefix), "%j": final, "%J": unescapeName(final),
 		}[ref]
 		if value == "" {
-			e.remark("belfry cannot expand the systemd specifier %s; replace it with its value in the payload", ref)
+			e.leaveOut("belfry cannot expand the systemd specifier %s; replace it with its value", ref)
 		}
 		return cmp.Or(value, ref)
 	})

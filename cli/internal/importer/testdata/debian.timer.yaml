@@ -1,7 +1,6 @@
 # the jobs can run on any pod, as the pod's user, so every pod needs their programs and files; use --queue NAME to restrict them to the pods that serve that queue
-# if a timer elapsed during a run, systemd could start the service afterwards, but belfry skips that fire time unless you set overlap: queue
 # systemd ran services without WorkingDirectory in / or the user's home directory, but belfry runs them in the pod's working directory unless the payload sets dir
-# these jobs use a shell or set variables, so they fail on a pod with --exec-allow: apt-daily, fstrim, fstrim-2; for such a pod, move the command and its variables into an allowed script, name that script in argv, and remove shell and env from the payload
+# these jobs use a shell or set variables, so they fail on a pod with --exec-allow: apt-daily, fstrim; for such a pod, move the command and its variables into an allowed script, name that script in argv, and remove shell and env from the payload
 jobs:
 
   # apt-daily.timer: OnCalendar=*-*-* 6,18:00
@@ -13,10 +12,10 @@ jobs:
         - "{ /usr/lib/apt/apt-helper wait-online || :; } && /usr/lib/apt/apt.systemd.daily update"
       shell: true
     schedule: "cron 0 6,18 * * * Europe/Paris"
+    overlap: queue
     jitter: 12h0m0s
 
-  # fstrim.timer: OnCalendar=Sat 03:30 UTC
-  # - the timer has several schedules and each becomes a separate job, so their runs can overlap; pass --union to combine them in one job
+  # fstrim.timer: OnCalendar=Sat 03:30 UTC; OnCalendar=Mon *-*-1..7 04:00
   # - the command ran as root; belfry runs it as the pod's user
   - id: fstrim
     handler: exec
@@ -29,39 +28,11 @@ jobs:
         - "--quiet unsupported"
       env:
         LISTED: /etc/fstab:/proc/self/mountinfo
-    schedule: cron 30 3 * * SAT UTC
-    misfire:
-      until: 168h0m0s
-
-  # fstrim.timer: OnCalendar=Mon *-*-1..7 04:00
-  # - the timer has several schedules and each becomes a separate job, so their runs can overlap; pass --union to combine them in one job
-  # - the command ran as root; belfry runs it as the pod's user
-  # - the jobs named fstrim are numbered in input order, so converting a changed input can give one job another's history and pause; give each job a lasting ID, and maintain the job file from now on
-  - id: fstrim-2
-    handler: exec
-    payload:
-      argv:
-        - /sbin/fstrim
-        - "--listed-in"
-        - /etc/fstab:/proc/self/mountinfo
-        - "--verbose"
-        - "--quiet unsupported"
-      env:
-        LISTED: /etc/fstab:/proc/self/mountinfo
-    schedule: "cron 0 4 * * MON#1 Europe/Paris"
-    misfire:
-      until: 840h0m0s
+    schedule: "cron 30 3 * * SAT UTC; cron 0 4 * * MON#1 Europe/Paris"
+    overlap: queue
 
   # logrotate.timer: OnCalendar=daily
-  # - the command ran as the service manager's user, usually root; belfry runs it as the pod's user
-  # - these directives of logrotate.service are not imported: IOSchedulingClass=best-effort, Nice=19, ConditionACPower=true, RequiresMountsFor=/var/log
-  - id: logrotate
-    handler: exec
-    payload:
-      argv:
-        - /usr/sbin/logrotate
-        - /etc/logrotate.conf
-    schedule: cron 0 0 * * * Europe/Paris
+  # - left out: the job would run without these directives of logrotate.service: ConditionACPower=true, RequiresMountsFor=/var/log; move their work into the command and remove them
 
   # systemd-tmpfiles-clean.timer: OnUnitActiveSec=1d
   # - the interval was measured from the previous run, but belfry aligns intervals to the Unix epoch so that all pods agree
@@ -74,6 +45,7 @@ jobs:
         - systemd-tmpfiles
         - "--clean"
     schedule: every 24h
+    overlap: queue
 
   # warm.timer: OnBootSec=1min
   # - left out: the timer is relative to startup, and a cluster has no single boot time; keep this timer in systemd

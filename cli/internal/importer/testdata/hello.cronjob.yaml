@@ -22,12 +22,9 @@ jobs:
       cap: 6m0s
 
   # CronJob db-backup: 0 3 */2 * SUN, image postgres:17
-  # - with concurrencyPolicy Forbid, Kubernetes could start an overlapping run after the previous run ended, but belfry skips it; set overlap: queue to run it
   # - the command ran in the image postgres:17
-  # - only the first container is imported; these containers are left out: wait-for-db
   # - Kubernetes supplied these variables, so set them in the environment of the belfry pods, and pass passwords through the payload's secrets: PGPASSWORD, all of envFrom
   # - volumes were mounted at /backup
-  # - the command contains $(DATABASE); if envFrom defined that variable, let a shell script read "$DATABASE" from the pod's environment, because every viewer of the job can read a value in the payload
   - id: db-backup
     handler: exec
     payload:
@@ -35,7 +32,7 @@ jobs:
         - pg_dump
         - "--file=/backup/app.dump"
         - "-Fc"
-        - "$(DATABASE)"
+        - app
       dir: /tmp
       env:
         DIR: /backup

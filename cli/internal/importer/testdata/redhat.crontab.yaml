@@ -1,5 +1,5 @@
 # cron started a command even if its previous run was still active, but belfry skips that fire time; set overlap: allow to run both
-# cron dropped runs that it missed during downtime, but belfry runs the latest missed fire time up to a day late; set misfire: {mode: skip} to drop it
+# cron dropped runs that it missed during downtime, but belfry runs the latest missed fire time afterwards; set misfire: {mode: skip} to drop it
 # the jobs can run on any pod, as the pod's user, so every pod needs their programs and files; use --queue NAME to restrict them to the pods that serve that queue
 # cron ran commands in the user's home directory, but belfry runs them in the pod's working directory; set dir in the payload to change that
 # belfry does not mail a job's output; use belfry runs to see it
@@ -21,7 +21,6 @@ jobs:
     schedule: cron 01 * * * * Asia/Seoul
 
   # line 8: -*/10 * * * * root /usr/lib64/sa/sa1 1 1
-  # - the leading "-" is ignored, because belfry records every run
   # - the command ran as root; belfry runs it as the pod's user
   - id: sa1
     handler: exec

@@ -1,9 +1,9 @@
 # cron started a command even if its previous run was still active, but belfry skips that fire time; set overlap: allow to run both
-# cron dropped runs that it missed during downtime, but belfry runs the latest missed fire time up to a day late; set misfire: {mode: skip} to drop it
+# cron dropped runs that it missed during downtime, but belfry runs the latest missed fire time afterwards; set misfire: {mode: skip} to drop it
 # the jobs can run on any pod, as the pod's user, so every pod needs their programs and files; use --queue NAME to restrict them to the pods that serve that queue
 # cron ran commands in the user's home directory, but belfry runs them in the pod's working directory; set dir in the payload to change that
 # as in cron, TZ affects only the commands' environment and not the fire times; use CRON_TZ to set the schedule's time zone
-# these jobs use a shell or set variables, so they fail on a pod with --exec-allow: daily.job, mail, unlucky, echo, artisan, pg_dumpall, find; for such a pod, move the command and its variables into an allowed script, name that script in argv, and remove shell and env from the payload
+# these jobs use a shell or set variables, so they fail on a pod with --exec-allow: daily.job, mail, echo, artisan, pg_dumpall, find; for such a pod, move the command and its variables into an allowed script, name that script in argv, and remove shell and env from the payload
 jobs:
 
   # line 4: 5 0 * * * $HOME/bin/daily.job >> $HOME/tmp/out 2>&1
@@ -31,16 +31,7 @@ jobs:
     schedule: cron 0 22 * * 1-5 Europe/Paris
 
   # line 6: 0 4 13 * Fri bin/unlucky.py "$(date +\%F)"
-  # - cron resolved bin/unlucky.py relative to the user's home directory; use an absolute path, or add dir to the payload
-  - id: unlucky
-    handler: exec
-    payload:
-      argv:
-        - "bin/unlucky.py \"$(date +%F)\""
-      shell: true
-      env:
-        TZ: Europe/Rome
-    schedule: cron 0 4 13 * FRI Europe/Paris
+  # - left out: the command has a relative path, but the input does not specify its working directory; use absolute paths, or set HOME in the crontab
 
   # line 7: 0 4 8-14 * * test $(date +\%u) -eq 6 && echo "2nd Saturday"
   - id: echo
