@@ -171,7 +171,9 @@ func parseJobArgs(env *cmdutil.Env, c *cli.Context) (id string, set func(*core.J
 	}
 	return args[0], func(job *core.Job) error {
 		if len(argv) > 0 {
-			job.Handler, job.Payload = handlers.NameExec, core.JSON(handlers.ExecPayload{Argv: argv})
+			if err := setProgram(job, argv); err != nil {
+				return err
+			}
 		}
 		return define(job)
 	}, nil

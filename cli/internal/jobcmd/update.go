@@ -33,7 +33,8 @@ updated job.
 
 To reset a field to its default, set a number or duration to 0, a text or time to "", and a policy
 to the name of its default. --label KEY- removes a label. The values of other repeatable flags, such
-as --cron and --requires, replace the stored list.
+as --cron and --requires, replace the stored list. A program after "--" replaces the program and its
+arguments, and keeps the rest of the payload, such as dir and env.
 
   belfry job update backup --cron "30 3 * * *" --tz Europe/Berlin
   belfry job update ping --retry-max 5 --timeout 0 --dry-run
