@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -12,7 +13,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -25,7 +25,7 @@ calendars. It also records the progress of one-off jobs and of jobs with max_run
 stay finished after an import. History and unfinished runs are not exported. If a job has waiting
 runs, a warning on standard error names the job.
 
-The file includes unfinished tasks, and an import runs each of them once. Finished tasks are omitted.
+Tasks are not exported. To move them, use belfry backup or belfry migrate.
 
   belfry job export > jobs.yaml
   belfry job export --label team=sales --output json`,
@@ -60,21 +60,19 @@ type exporter struct {
 	progress *cmdutil.Progress
 }
 
-// export writes the jobs and tasks that match query, and completes the file.
+// export writes the jobs that match query, and completes the file.
 func (x *exporter) export(ctx context.Context, s client.Client, query core.JobQuery) error {
-	left := query.Limit // omitted tasks do not count
-	query.Limit, query.SkipTasks = 0, false
-	failed, usedCalendars := 0, map[string]bool{}
+	query.SkipTasks = true
+	usedCalendars := map[string]bool{}
 	for job, err := range s.Jobs(ctx, query) {
 		if err != nil {
 			return err
 		}
-		if !x.admit(&job) {
-			if explain.TaskFailed(&job) {
-				failed++
-			}
-			continue
+		if hasUnexportedWork(&job) {
+			fmt.Fprintf(x.warnings, "warning: %s has queued runs, retries, backfills or downstream runs that the export omits; "+
+				"let them finish before you switch to the imported job\n", output.Cell(job.ID))
 		}
+		job.Progress.Due = time.Time{} // a later import would run an overdue one-off job again
 		if err := x.file.Add(&job); err != nil {
 			return err
 		}
@@ -83,9 +81,6 @@ func (x *exporter) export(ctx context.Context, s client.Client, query core.JobQu
 		}
 		x.progress.Add(1)
 		cmdutil.LimitGarbage()
-		if left--; left == 0 {
-			break
-		}
 	}
 	calendars, err := s.Calendars(ctx)
 	if err != nil {
@@ -94,31 +89,10 @@ func (x *exporter) export(ctx context.Context, s client.Client, query core.JobQu
 	if query.Prefix != "" || query.Queue != "" || len(query.Labels) > 0 {
 		calendars = slices.DeleteFunc(calendars, func(cal core.Calendar) bool { return !usedCalendars[cal.Name] })
 	}
-	if failed > 0 {
-		fmt.Fprintf(x.warnings, "warning: the export omits %s; see belfry task list --failed\n", output.Plural(failed, "failed task"))
-	}
 	return x.file.Close(calendars)
-}
-
-// admit warns about any work of a job that the file cannot hold. It returns false for a task that
-// must not run again.
-func (x *exporter) admit(job *core.JobStatus) bool {
-	omit := job.IsTask() && !job.Progress.Fired.IsZero()
-	switch {
-	case omit && len(job.Pending) > 0:
-		fmt.Fprintf(x.warnings, "warning: the export omits task %s, which has started and must not run twice; let it finish\n", output.Cell(job.ID))
-	case hasUnexportedWork(job):
-		fmt.Fprintf(x.warnings, "warning: %s has queued runs, retries, backfills or downstream runs that the export omits; "+
-			"let them finish before you switch to the imported job\n", output.Cell(job.ID))
-	}
-	return !omit
 }
 
 // hasUnexportedWork reports whether a job has accepted work that an import would never start.
 func hasUnexportedWork(j *core.JobStatus) bool {
-	waiting := waitingRuns(j)
-	if !j.Progress.Due.IsZero() { // the export carries a queued one-off
-		waiting--
-	}
-	return waiting > 0 || len(j.Fills) > 0 || j.Downstream != nil
+	return waitingRuns(j) > 0 || !j.Progress.Due.IsZero() || len(j.Fills) > 0 || j.Downstream != nil
 }

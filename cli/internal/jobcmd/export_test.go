@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"maps"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,41 +17,36 @@ import (
 	"github.com/belfry-io/belfry/jobfile"
 )
 
-// TestImportRunsUnfinishedTasksOnce exports a task in each state, and imports the file twice into
-// another store after all start times have long passed.
-func TestImportRunsUnfinishedTasksOnce(t *testing.T) {
+// TestExportOmitsTasks exports a store that has a task in each state.
+func TestExportOmitsTasks(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		exported, warnings := exportTasks(t, func() { time.Sleep(time.Minute) })
-		if want := "warning: the export omits task work~running-once, which has started and must not run twice; let it finish\n" +
-			"warning: the export omits 1 failed task; see belfry task list --failed\n"; warnings != want {
-			t.Errorf("got the warnings %q, want %q", warnings, want)
+		jobs, err := jobfile.Decode("export", exported)
+		if err != nil || len(jobs) != 1 || jobs[0].ID != "template" || warnings != "" {
+			t.Errorf("the export has the jobs %v, the error %v and the warnings %q", jobs, err, warnings)
 		}
-		file, err := jobfile.Read("export", exported)
+	})
+}
+
+func TestExportDoesNotRepeatAnOverdueJob(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s, err := core.New(memory.New(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(30 * 24 * time.Hour)
-		var mu sync.Mutex
-		ran := map[string]int{}
-		s, stop := clitest.StartPod(t, memory.New(), "new", func(_ context.Context, run core.Run) error {
-			mu.Lock()
-			defer mu.Unlock()
-			ran[stateOf(&run)]++
-			return nil
-		})
-		for range 2 {
-			for r, err := range s.PutAll(t.Context(), file.Jobs, core.PutOptions{Progress: file.Progress}) {
-				if err = errors.Join(err, r.Err); err != nil {
-					t.Error(err)
-				}
-			}
-			time.Sleep(time.Minute)
+		if err := s.Put(t.Context(), core.Job{ID: "once", Schedule: core.At(time.Now().Add(time.Second))}); err != nil {
+			t.Fatal(err)
 		}
-		stop()
-		want := map[string]int{"later": 1, "retrying": 1, "snoozed": 1, "running": 1, "limited": 1, "run-with": 1}
-		if !maps.Equal(ran, want) {
-			t.Errorf("the imported tasks ran %v times, want %v", ran, want)
+		time.Sleep(time.Hour)
+		var exported, warnings strings.Builder
+		x := &exporter{file: jobfile.NewWriter(&exported, jobfile.YAML), warnings: &warnings, progress: new(cmdutil.Progress)}
+		if err := x.export(t.Context(), client.FromScheduler(s), core.JobQuery{}); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(exported.String(), "due:") || !strings.Contains(warnings.String(), "once has queued runs") {
+			t.Errorf("the export is\n%s\nwith the warnings %q", &exported, &warnings)
 		}
 	})
 }
