@@ -54,7 +54,7 @@ func TestPodReloadsConfigMap(t *testing.T) {
 	t.Parallel()
 	url, marks := proctest.StartRedis(t).URL(patientRedis), t.TempDir()
 	start := func(name, file string) *proctest.Pod {
-		return proctest.StartPod(t, binary(t), name, "--backend", url, "--leader", "--jobs-file", file, "--reload", "--prune", "--strict", "--drain", "0")
+		return proctest.StartPod(t, binary(t), name, "--backend", url, "--leader", "--jobs-file", file, "--reload", "--prune", "--drain", "0")
 	}
 	// runs waits until exactly the given jobs are stored and each of them has run again.
 	runs := func(ids ...string) {
@@ -88,7 +88,7 @@ func TestPodReloadsConfigMap(t *testing.T) {
 	refused := map[string]string{
 		"name: app\njobs: []\n":                "no jobs",
 		v1[:len(v1)-20]:                        "jobs.yaml:",
-		strings.ReplaceAll(v1, "argv", "args"): "2 invalid payloads",
+		strings.ReplaceAll(v1, "argv", "args"): "2 rejected jobs",
 	}
 	for text, problem := range refused {
 		before := len(first.Output())

@@ -112,7 +112,7 @@ func TestStoredJobsSurviveJobFile(t *testing.T) {
 			case "full store":
 				server.Command("CONFIG SET maxmemory 1")
 			}
-			pod := proctest.StartPod(t, binary(t), "pod", "--backend", url, "--leader", "--jobs-file", file, "--prune", "--strict")
+			pod := proctest.StartPod(t, binary(t), "pod", "--backend", url, "--leader", "--jobs-file", file, "--prune")
 			awaitLog(t, pod, "ERROR")
 			awaitTouch(t, marks, "old")
 			if jobs := mustRun(t, url, "job", "export"); !strings.Contains(jobs, "id: old") || strings.Contains(jobs, "id: new") {

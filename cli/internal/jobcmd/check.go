@@ -16,9 +16,9 @@ func checkCommand(env *cmdutil.Env) *cli.Command {
 		Name:      "check",
 		Usage:     "validate job files without a backend",
 		ArgsUsage: "FILE...",
-		Description: `Each FILE is a job file in YAML or JSON. Use - for standard input. The command applies the rules of
-belfry job import --strict, and also fails if a required job lacks its on_success link. It exits with
-code 2 if it finds an error. The output lists what cannot be checked without a cluster.
+		Description: `Each FILE is a job file in YAML or JSON, or a directory of them. Use - for standard input. The command
+applies the rules of belfry job import, and also fails if a required job lacks its on_success link. It
+exits with code 2 if it finds an error. The output lists what cannot be checked without a cluster.
 
 Give all files of one cluster together, so that the links between them are checked. A job or calendar
 that no file defines may exist in the cluster, so it is an error only with --self-contained.
@@ -35,7 +35,7 @@ that no file defines may exist in the cluster, so it is an error only with --sel
 
 func runCheck(env *cmdutil.Env, c *cli.Context) error {
 	if c.NArg() == 0 {
-		return cmdutil.Usagef("FILE is missing; give one or more job files, or - for standard input")
+		return missingFiles()
 	}
 	report, err := jobsync.Check(c.Context, env, c.Args().Slice(), jobsync.CheckOptions{SelfContained: c.Bool("self-contained")})
 	if err != nil {

@@ -11,8 +11,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/jobsync"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/prunetext"
 	"github.com/belfry-io/belfry/internal/joblinks"
 	"github.com/belfry-io/belfry/jobfile"
 )
@@ -20,98 +18,151 @@ import (
 func importCommand(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:      "import",
-		Usage:     "create or update jobs from a job file",
-		ArgsUsage: "FILE",
-		Description: `FILE is a job file in YAML or JSON. Use - for standard input. The whole file is validated before any
-job is stored. Jobs that already match the file are not modified, so importing the same file again
-changes nothing.
+		Usage:     "create or update jobs from job files",
+		ArgsUsage: "FILE...",
+		Description: `Each FILE is a job file in YAML or JSON, or a directory of them. Use - for standard input. Jobs that
+already match their file are not modified, so importing the same files again changes nothing.
+
+All jobs are checked before the first one is stored. The command fails and stores nothing if a job is
+invalid, if a built-in handler would refuse its payload, or if it would replace a job that did not
+come from its file.
 
 One-off jobs whose time is more than a minute in the past are stored as finished. Calendars in the
-file are created if they do not exist.
-
-An invalid payload for a built-in handler, such as one with a misspelt field, only causes a warning,
-except that a job with parameters is rejected. With --strict, the command fails with exit code 2 and
-stores nothing. Use that flag in CI.
+files are created if they do not exist, and must match the stored ones otherwise.
 
 A warning on standard error names each required or downstream job that does not exist, and each
 required job that lacks an on_success link to the job that requires it.
 
-A dry run needs only a viewer's token. To validate a file without a backend, use belfry job check.
+A dry run needs only a viewer's token. To validate files without a backend, use belfry job check.
 
-Stored jobs that are not in the file are kept. The output lists stored jobs that were imported from
-this file and are no longer listed in the file. --prune deletes those jobs and no others.
+The output lists the stored jobs that have been removed from these files, or whose file has been
+deleted from the directory. --prune deletes those jobs and no others.
 
-  belfry job import jobs.yaml --strict --dry-run
-  belfry job import jobs.yaml
-  belfry job import jobs.yaml --prune
+  belfry job import jobs.yaml --dry-run
+  belfry job import billing.yaml reports.yaml
+  belfry job import jobs/ --prune
   belfry job export --prefix billing/ | belfry job import - --backend redis://other:6379/0`,
 		Flags: cmdutil.JoinFlags([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would be created, changed and deleted, without changing anything"},
-			&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from this file"},
-			&cli.BoolFlag{Name: "strict", Usage: "reject the whole file if a job has an invalid payload for a built-in handler"},
+			&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from these files or directories"},
 			&cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation before --prune deletes jobs"},
 		}, changeFlags()),
 		Action: env.Action(runImport),
 	}
 }
 
+// A jobImport holds the state of one "belfry job import".
+type jobImport struct {
+	env             *cmdutil.Env
+	batch           *jobsync.Batch
+	dry, prune, yes bool
+
+	report *importReport
+	found  joblinks.Findings
+}
+
 func runImport(env *cmdutil.Env, c *cli.Context) error {
-	file, err := jobsync.Open(c.Context, env, c.Args().First())
+	if c.NArg() == 0 {
+		return missingFiles()
+	}
+	batch, err := jobsync.Open(c.Context, env, c.Args().Slice())
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	if c.Bool("prune") && file.Source == "" {
+	defer batch.Close()
+	if c.Bool("prune") && !batch.Prunable() {
 		return cmdutil.Usagef("--prune needs a name for the input, to find the jobs that were imported from it earlier; add a top-level \"name\" field to the input")
 	}
-	if c.Bool("strict") {
-		err = file.CheckPayloads(c.Context)
-		if err != nil {
+	input := "the input"
+	if c.NArg() == 1 {
+		input = cmdutil.DisplayName(c.Args().First())
+	}
+	im := &jobImport{env: env, batch: batch, dry: c.Bool("dry-run"), prune: c.Bool("prune"), yes: c.Bool("yes")}
+	im.report = newImportReport(env.Stdout, c.String(cmdutil.FlagOutput), input)
+	err = im.report.end(env.WithClient(c, im.run))
+	printWarnings(env.Stderr, im.found.Warnings())
+	return err
+}
+
+func missingFiles() error {
+	return cmdutil.Usagef("FILE is missing; give one or more job files or directories, or - for standard input")
+}
+
+func (im *jobImport) run(ctx context.Context, s client.Client) error {
+	calendars, err := im.batch.NewCalendars(ctx, s)
+	if err != nil {
+		return err
+	}
+	progress := im.env.NewProgress("scanned", 0)
+	removals, err := im.batch.Scan(ctx, s, func() { progress.Add(1) })
+	progress.Clear()
+	if err != nil {
+		return err
+	}
+	defer removals.Close()
+
+	if err := im.preview(ctx, s); err != nil {
+		return err
+	}
+	if err := im.confirmPrune(ctx, removals); err != nil {
+		return err
+	}
+	if !im.dry {
+		if err := im.store(ctx, s); err != nil {
 			return err
 		}
 	}
-	report := newImportReport(env.Stdout, c.String(cmdutil.FlagOutput), cmdutil.DisplayName(c.Args().First()))
-	var found joblinks.Findings
-	err = report.end(env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		var removed cmdutil.IDList
-		defer removed.Close()
-		if err := findRemoved(ctx, env, c, s, file, &removed); err != nil {
+	for _, ch := range calendars {
+		if err := im.report.add(ch, nil); err != nil {
 			return err
 		}
-		calendars, err := file.CalendarChanges(ctx, s)
-		if err != nil {
+	}
+	for _, removal := range removals {
+		if err := im.remove(ctx, s, removal); err != nil {
 			return err
 		}
-		progress := env.NewProgress("imported", file.Len)
-		if c.Bool("dry-run") {
-			progress = env.NewProgress("previewed", file.Len)
-		}
-		defer progress.Clear()
-		report.list.BeforeWrite = progress.Clear
-		err = file.Put(ctx, s, c.Bool("dry-run"), func(ch jobfile.Change, err error) error {
-			progress.Add(1)
-			return report.add(ch, err)
-		})
-		if err != nil {
-			return fmt.Errorf("the import stopped after %d of %d jobs: %w; import the file again to process the remaining jobs", report.changes+report.rejected, file.Len, err)
-		}
-		for _, ch := range calendars {
-			if err := report.add(ch, nil); err != nil {
-				return err
-			}
-		}
-		if err := handleRemoved(ctx, c, s, file.Source, &removed, report); err != nil {
-			return err
-		}
-		pruned := &cmdutil.IDList{}
-		if c.Bool("prune") {
-			pruned = &removed
-		}
-		found, err = file.CheckJoins(ctx, pruned)
-		return err
-	}))
-	printWarnings(env.Stderr, found.Warnings())
+	}
+	var pruned jobsync.Removals
+	if im.prune {
+		pruned = removals
+	}
+	im.found, err = im.batch.CheckJoins(ctx, pruned)
 	return err
+}
+
+// preview returns an error if any job would be rejected. In a dry run, it also reports the changes.
+func (im *jobImport) preview(ctx context.Context, s client.Client) error {
+	progress := im.env.NewProgress("previewed", im.batch.Len)
+	defer progress.Clear()
+	im.report.list.BeforeWrite = progress.Clear
+	err := im.batch.Preview(ctx, s, func(ch jobfile.Change, rejection error) error {
+		progress.Add(1)
+		if rejection == nil && !im.dry {
+			return nil
+		}
+		return im.report.add(ch, rejection)
+	})
+	if err != nil {
+		return err
+	}
+	return im.report.rejected.Err(jobsync.NothingImported)
+}
+
+// store writes the jobs. After the preview, only a concurrent change can cause a rejection.
+func (im *jobImport) store(ctx context.Context, s client.Client) error {
+	progress := im.env.NewProgress("imported", im.batch.Len)
+	defer progress.Clear()
+	report := im.report
+	report.list.BeforeWrite = progress.Clear
+	err := im.batch.Put(ctx, s, func(ch jobfile.Change, rejection error) error {
+		progress.Add(1)
+		return report.add(ch, rejection)
+	})
+	if err != nil {
+		return fmt.Errorf("the import stopped after %d of %d jobs: %w; import the files again to process the remaining jobs",
+			report.changes+report.rejected.Count, im.batch.Len, err)
+	}
+	return report.rejected.Err("the import is incomplete and has pruned nothing")
 }
 
 // printWarnings prints the first warnings and the number of the others.
@@ -123,61 +174,4 @@ func printWarnings(w io.Writer, warnings []string) {
 	if n := len(warnings) - len(shown); n > 0 {
 		fmt.Fprintf(w, "warning: %s not shown\n", output.Plural(n, "more warning"))
 	}
-}
-
-// findRemoved adds the jobs that were removed from the file to removed. With --prune, it warns about
-// those that are paused, and asks for confirmation before they are deleted.
-func findRemoved(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, file *jobsync.Stream, removed *cmdutil.IDList) error {
-	progress := env.NewProgress("scanned", 0)
-	var paused cmdutil.IDList
-	defer paused.Close()
-	err := file.RemovedJobs(ctx, s, removed, &paused, func() { progress.Add(1) })
-	if progress.Clear(); err != nil || removed.Len == 0 || !c.Bool("prune") {
-		return err
-	}
-	if paused.Len > 0 {
-		fmt.Fprintf(env.Stderr, "warning: %s: %s\n", &paused, prunetext.LostPauses)
-	}
-	if c.Bool("dry-run") || c.Bool("yes") {
-		return nil
-	}
-	question := fmt.Sprintf("%s no longer contains %s: %s. Delete %s?", cmdutil.DisplayName(c.Args().First()), output.Plural(removed.Len, "job"), removed, pronoun(removed.Len))
-	return env.Confirm(ctx, question, "preview with --dry-run, then add --yes")
-}
-
-// handleRemoved reports the jobs that were removed from the file. Unless this is a dry run, it
-// deletes them with --prune and marks them as removed otherwise.
-func handleRemoved(ctx context.Context, c *cli.Context, s client.Client, source string, removed *cmdutil.IDList, report *importReport) error {
-	kind, note := jobfile.OnlyThere, "removed from the file but still scheduled; delete it with --prune or belfry job delete"
-	if c.Bool("prune") {
-		kind, note = jobfile.Delete, "removed from the file"
-	}
-	done := 0
-	for ids, err := range removed.Pages(core.MaxBatch) {
-		switch {
-		case err != nil, c.Bool("dry-run"):
-		case c.Bool("prune"):
-			var n int
-			if n, err = s.Prune(ctx, source, ids); err != nil {
-				return fmt.Errorf("%w; the file's jobs are stored, and at least %d removed jobs were deleted; run the command again to finish", err, done+n)
-			}
-			done += n
-		default:
-			err = s.MarkLeft(ctx, source, ids)
-		}
-		for i := 0; i < len(ids) && err == nil; i++ {
-			err = report.add(jobfile.Change{ID: ids[i], Kind: kind, Note: note}, nil)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func pronoun(n int) string {
-	if n == 1 {
-		return "it"
-	}
-	return "them"
 }

@@ -1,45 +1,39 @@
 package jobcmd
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 
+	"github.com/belfry-io/belfry/cli/internal/jobsync"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/jobfile"
 )
-
-// maxErrors is the maximum number of rejected jobs that are reported individually.
-const maxErrors = 10
 
 // An importReport prints the changes and collects the errors of an import or its dry run, in
 // constant memory. JSON and YAML list every change. A long table lists only the notable changes and
 // the totals.
 type importReport struct {
 	out   io.Writer
-	file  string
+	input string // names the files
 	table bool
 	list  *output.List // for JSON and YAML
 
-	changes, rejected int
+	changes int
 	count             map[jobfile.ChangeKind]int
 	first, notable    []jobfile.Change // the rows of a short and of a long table
-	errs              []error
+	rejected jobsync.Rejections
 }
 
-func newImportReport(out io.Writer, format, file string) *importReport {
-	return &importReport{out: out, file: file, table: format == output.FormatTable, list: output.NewList(out, format), count: map[jobfile.ChangeKind]int{}}
+func newImportReport(out io.Writer, format, input string) *importReport {
+	return &importReport{out: out, input: input, table: format == output.FormatTable, list: output.NewList(out, format), count: map[jobfile.ChangeKind]int{}}
 }
 
 // add records the result for one job. It returns an error if the output cannot be written.
 func (r *importReport) add(ch jobfile.Change, rejection error) error {
 	if rejection != nil {
-		if r.rejected++; r.rejected <= maxErrors {
-			r.errs = append(r.errs, rejection)
-		}
-		return nil // end returns the rejection
+		r.rejected.Add(rejection)
+		return nil
 	}
 	if r.changes++; !r.table {
 		return r.list.Add(ch, nil)
@@ -54,24 +48,17 @@ func (r *importReport) add(ch jobfile.Change, rejection error) error {
 	return nil
 }
 
-// end completes the output and returns the import's errors. cause is the error that stopped the
-// import, if any.
+// end completes the output. cause is the error that stopped the import, if any, and end returns it.
 func (r *importReport) end(cause error) error {
-	if cause != nil {
-		return r.list.End(cause)
+	if cause == nil && r.table {
+		return output.WriteTable(r.out, r.write)
 	}
-	if n := r.rejected - maxErrors; n > 0 {
-		r.errs = append(r.errs, fmt.Errorf("%d more jobs in the file were rejected, but their errors are not shown: %w", n, core.ErrInvalid))
-	}
-	if r.table {
-		return errors.Join(output.WriteTable(r.out, r.write), errors.Join(r.errs...))
-	}
-	return errors.Join(r.list.End(nil), errors.Join(r.errs...))
+	return r.list.End(cause)
 }
 
 func (r *importReport) write(w io.Writer) {
-	if r.changes == 0 && r.rejected == 0 {
-		fmt.Fprintf(w, "there are no jobs in %s, so nothing changes\n", output.Cell(r.file))
+	if r.changes == 0 {
+		fmt.Fprintf(w, "there are no jobs in %s, so nothing changes\n", output.Cell(r.input))
 		return
 	}
 	rows := r.first

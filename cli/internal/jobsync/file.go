@@ -2,8 +2,6 @@ package jobsync
 
 import (
 	"context"
-	"iter"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -23,11 +22,9 @@ type File struct {
 	*jobfile.File
 
 	Source string // the file's name field, or else its absolute path; empty for unnamed standard input
-
-	invalid map[string]error // see payloadErrors
 }
 
-// Read reads the named job file, or standard input if name is "-".
+// Read reads and validates the named job file, or standard input if name is "-".
 func Read(env *cmdutil.Env, name string) (*File, error) {
 	in := env.Stdin
 	if name != "-" {
@@ -42,11 +39,14 @@ func Read(env *cmdutil.Env, name string) (*File, error) {
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: err}
 	}
+	if err := validateJobs(file.Jobs); err != nil {
+		return nil, err
+	}
 	source, err := sourceOf(file.Name, name)
 	if err != nil {
 		return nil, err
 	}
-	return &File{File: file, Source: source, invalid: payloadErrors(file.Jobs)}, nil
+	return &File{File: file, Source: source}, nil
 }
 
 func openFile(name string) (*os.File, error) {
@@ -84,50 +84,13 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 		now := time.Now()
 		ch.Note = jobtext.DescribeSchedule(r.Job, r.Job.Schedule.For(r.Job.ID).Next(now), now)
 	}
-	if ch.Kind == jobfile.Update && r.OldSource != "" && r.OldSource != f.Source {
-		ch.Note = strings.TrimPrefix(ch.Note+"; warning: replaces the job from "+r.OldSource+"; to keep both, rename one", "; ")
+	if owner, _ := jobsource.Split(r.OldSource); err == nil && jobsource.IsOwner(owner) && owner != f.Source {
+		ch.Note = strings.TrimPrefix(ch.Note+"; came from "+owner, "; ")
 	}
 	if r.StaysPaused {
 		ch.Note = strings.TrimPrefix(ch.Note+"; stays paused, because a file never resumes a job; use belfry job resume", "; ")
 	}
-	// Without --strict, an invalid payload is only a warning, so that it cannot block the other jobs.
-	if invalid := f.invalid[r.Job.ID]; invalid != nil {
-		ch.Note = strings.TrimSuffix("warning: "+invalid.Error()+"; "+ch.Note, "; ")
-	}
 	return ch, err
-}
-
-// LogInvalidPayloads warns about each job whose payload a built-in handler would refuse.
-func (f *File) LogInvalidPayloads(log *slog.Logger) {
-	for i := range f.Jobs {
-		if err := f.invalid[f.Jobs[i].ID]; err != nil {
-			log.Warn("invalid payload in the jobs file", slog.String("job", f.Jobs[i].ID), slog.Any("error", err))
-		}
-	}
-}
-
-// CalendarChanges lists the file's calendars that an import will create, and those that differ
-// from the stored ones.
-func (f *File) CalendarChanges(ctx context.Context, s client.CalendarManager) ([]jobfile.Change, error) {
-	if len(f.Calendars) == 0 {
-		return nil, nil
-	}
-	stored, err := s.Calendars(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var changes []jobfile.Change
-	for _, c := range f.Calendars {
-		id := "calendar " + c.Name
-		switch i := slices.IndexFunc(stored, func(old core.Calendar) bool { return old.Name == c.Name }); {
-		case i < 0:
-			changes = append(changes, jobfile.Change{ID: id, Kind: jobfile.Create})
-		case !slices.Equal(stored[i].Days, slices.SortedStableFunc(slices.Values(c.Days), core.DayOff.Compare)):
-			const note = "the stored calendar has different dates and was kept; use belfry calendar put to replace it"
-			changes = append(changes, jobfile.Change{ID: id, Kind: jobfile.Same, Note: note})
-		}
-	}
-	return changes, nil
 }
 
 // ChangeOf converts the result of storing a job to a [jobfile.Change].
@@ -168,10 +131,15 @@ func (f *File) RemovedJobs(ctx context.Context, s client.JobReader, progressed f
 	for i := range f.Jobs {
 		has[f.Jobs[i].ID] = true
 	}
-	for job, err := range jobsFrom(ctx, s, f.Source, progressed) {
+	if f.Source == "" {
+		return nil, 0, nil
+	}
+	for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
+		progressed()
 		switch {
 		case err != nil:
 			return nil, 0, err
+		case job.Source == nil || job.Source.Name != f.Source:
 		case has[job.ID]:
 			kept++
 		default:
@@ -179,20 +147,4 @@ func (f *File) RemovedJobs(ctx context.Context, s client.JobReader, progressed f
 		}
 	}
 	return removed, kept, nil
-}
-
-// jobsFrom returns an iterator over the stored jobs that came from source. It calls
-// progressed for every stored job.
-func jobsFrom(ctx context.Context, s client.JobReader, source string, progressed func()) iter.Seq2[core.JobStatus, error] {
-	return func(yield func(core.JobStatus, error) bool) {
-		if source == "" {
-			return
-		}
-		for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
-			progressed()
-			if (err != nil || job.Source != nil && job.Source.Name == source) && !yield(job, err) {
-				return
-			}
-		}
-	}
 }

@@ -5,62 +5,69 @@ import (
 	"log/slog"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
-	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/joblinks"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
-// noteLinks passes a job that [Stream.Put] has processed to the check for broken links.
-func (f *Stream) noteLinks(r *core.PutResult, kind jobfile.ChangeKind) {
+// noteLinks passes a job that put has processed to the check for broken links.
+func (b *Batch) noteLinks(r *core.PutResult, kind jobfile.ChangeKind) {
 	if r.Err != nil || kind == jobfile.Older {
-		f.notApplied[r.Job.ID] = true
+		b.notApplied[r.Job.ID] = true
 		return
 	}
-	f.links.Add(r.Old, r.Job)
+	b.links.Add(r.Old, r.Job)
 	for _, id := range joblinks.Downstream(r.Job) {
-		if !f.MayContain(id) {
-			f.links.AddDownstream(r.Job.ID, id)
+		if b.fileOf(id) == nil {
+			b.links.AddDownstream(r.Job.ID, id)
 		}
 	}
 }
 
-// CheckJoins checks the affected links after [Stream.Put]. The jobs in the file count
-// as stored and those in pruned as deleted, so a dry run has the same result. If the checker has
-// selected any job, CheckJoins reads the file once more.
-func (f *Stream) CheckJoins(ctx context.Context, pruned *cmdutil.IDList) (joblinks.Findings, error) {
-	involved := f.links.Involved(ctx)
-	if err := f.assumeStored(ctx, involved); err != nil {
+// CheckJoins checks the affected links after [Batch.Preview] or [Batch.Put]. The jobs in the files
+// count as stored and those in pruned as deleted, so a dry run has the same result. If the checker has
+// selected any job, CheckJoins reads the files once more.
+func (b *Batch) CheckJoins(ctx context.Context, pruned Removals) (joblinks.Findings, error) {
+	involved := b.links.Involved(ctx)
+	if err := b.assumeStored(ctx, involved); err != nil {
 		return joblinks.Findings{}, err
 	}
-	for ids, err := range pruned.Pages(core.MaxBatch) {
-		if err != nil {
-			return joblinks.Findings{}, err
-		}
-		for _, id := range ids {
-			if involved[id] {
-				f.links.AssumeDeleted(id)
+	for _, removal := range pruned {
+		for ids, err := range removal.IDs.Pages(core.MaxBatch) {
+			if err != nil {
+				return joblinks.Findings{}, err
+			}
+			for _, id := range ids {
+				if involved[id] {
+					b.links.AssumeDeleted(id)
+				}
 			}
 		}
 	}
-	return f.links.Check(ctx), nil
+	return b.links.Check(ctx), nil
 }
 
-// assumeStored makes the check for broken links use the file's definitions of the involved jobs,
-// and the file's links to them.
-func (f *Stream) assumeStored(ctx context.Context, involved map[string]bool) error {
+// assumeStored makes the check for broken links use the files' definitions of the involved jobs,
+// and the files' links to them.
+func (b *Batch) assumeStored(ctx context.Context, involved map[string]bool) error {
 	if len(involved) == 0 {
 		return nil
 	}
-	return f.eachJob(ctx, func(job *core.Job) {
-		if f.notApplied[job.ID] {
-			return
+	for _, f := range b.files {
+		err := f.eachJob(ctx, func(job *core.Job) {
+			if b.notApplied[job.ID] {
+				return
+			}
+			b.links.AddParamLinks(job)
+			if involved[job.ID] {
+				b.links.Assume(job, f.displayName)
+			}
+		})
+		if err != nil {
+			return err
 		}
-		f.links.AddParamLinks(job)
-		if involved[job.ID] {
-			f.links.Assume(job, f.displayName)
-		}
-	})
+	}
+	return nil
 }
 
 // LogWarnings warns about each join in the file that cannot complete or can pair the wrong runs.

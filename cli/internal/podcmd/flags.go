@@ -35,7 +35,6 @@ func podFlags() []cli.Flag {
 		&cli.StringFlag{Name: "jobs-file", Usage: "job `FILE` to import at startup, or \"-\" for standard input"},
 		&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from the job file; to preview the deletions, run \"belfry job import --prune --dry-run\""},
 		&cli.BoolFlag{Name: "reload", Usage: "import --jobs-file again whenever the file changes, including a file in a Kubernetes ConfigMap volume"},
-		&cli.BoolFlag{Name: "strict", Usage: "reject --jobs-file, at startup or on a reload, if a job has an invalid payload for a built-in handler"},
 		&cli.StringFlag{Name: "evidence", Usage: "enable the \"record\" handler, which writes an execution log to `DIR`; check the log with \"belfry analyze\""},
 		&cli.DurationFlag{Name: "for", Usage: "run for `DURATION`, then exit after the grace period set by --settle; by default, the pod runs until it receives a signal"},
 		&cli.DurationFlag{Name: "settle", Value: defaultSettle, Usage: "`DURATION` of the grace period in which late runs can finish after the \"--for\" time limit expires"},
@@ -114,22 +113,14 @@ func (plan *podPlan) readFile(env *cmdutil.Env, c *cli.Context) (err error) {
 			return err
 		}
 	}
-	plan.strict = c.Bool("strict")
 	plan.file, err = plan.readJobs(env, c.String("jobs-file"))
 	return err
 }
 
-// readJobs reads a job file, which must not be empty, and checks its payloads.
+// readJobs reads a job file, which must not be empty.
 func (plan *podPlan) readJobs(env *cmdutil.Env, name string) (*jobsync.File, error) {
 	file, err := jobsync.Read(env, name)
 	if err != nil {
-		return nil, err
-	}
-	check := file.CheckUnsafe
-	if plan.strict {
-		check = file.CheckPayloads
-	}
-	if err := check(); err != nil {
 		return nil, err
 	}
 	if len(file.Jobs) == 0 {
@@ -164,8 +155,6 @@ func (plan *podPlan) check(c *cli.Context) error {
 		return cmdutil.Usagef("--jobs-file cannot be combined with --leader=false; remove one of them")
 	case c.Bool("prune") && file == "":
 		return cmdutil.Usagef("--prune requires a job file; add \"--jobs-file FILE\"")
-	case c.Bool("strict") && file == "":
-		return cmdutil.Usagef("--strict requires a job file; add \"--jobs-file FILE\"")
 	case c.Bool("prune") && file == "-":
 		return cmdutil.Usagef("--prune cannot be used when the jobs come from standard input; pass a file name to --jobs-file")
 	case c.Bool("prune") && c.IsSet("for"):

@@ -2,11 +2,9 @@ package podcmd
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -96,9 +95,7 @@ func (plan *podPlan) chooseSet(ctx context.Context, s *core.Scheduler, progresse
 	for i := range file.Jobs {
 		ids[i] = file.Jobs[i].ID
 	}
-	slices.Sort(ids)
-	sum := sha256.Sum256([]byte(strings.Join(ids, "\n")))
-	plan.set, plan.prune = fmt.Sprintf("unnamed job file %x", sum[:6]), false
+	plan.set, plan.prune = jobsource.Anonymous(ids), false
 	return nil
 }
 
@@ -106,34 +103,22 @@ func (plan *podPlan) syncOptions(file *jobsync.File) *core.SyncOptions {
 	o := &core.SyncOptions{KeepRemoved: !plan.prune, Paused: file.Paused, Progress: file.Progress, Calendars: file.Calendars, Timeout: max(plan.wait, 0)}
 	o.Report = func(r core.SyncResult, err error) {
 		if err == nil || r.Jobs != nil {
-			plan.problems.set(problemImport, nil)
+			plan.problems.set(problemImport, err)
 		}
 		plan.logSync(file, o, &r, err)
 	}
 	return o
 }
 
-// sync declares the jobs of a file. A rejected job is logged and is not an error, so that it cannot
-// prevent the pod from starting.
+// sync declares the jobs of a file.
 func (plan *podPlan) sync(ctx context.Context, s *core.Scheduler, file *jobsync.File, o *core.SyncOptions) error {
-	log := plan.options.Logger
 	if r, err := s.Sync(ctx, plan.set, file.Jobs, o); err != nil && r.Jobs == nil {
 		plan.problems.set(problemImport, err)
 		return fmt.Errorf("store the jobs: %w", err)
 	}
-	file.LogInvalidPayloads(log)
 	ctx, cancel := context.WithTimeout(ctx, plan.wait)
 	defer cancel()
-	calendars, err := file.CalendarChanges(ctx, s)
-	if err != nil {
-		return fmt.Errorf("compare the calendars: %w", err)
-	}
-	file.LogWarnings(ctx, s, log)
-	for _, ch := range calendars {
-		if ch.Note != "" {
-			log.Warn("calendar in the jobs file not applied", slog.String("id", ch.ID), slog.String("reason", ch.Note))
-		}
-	}
+	file.LogWarnings(ctx, s, plan.options.Logger)
 	return nil
 }
 
@@ -146,7 +131,7 @@ func (plan *podPlan) logSync(file *jobsync.File, o *core.SyncOptions, r *core.Sy
 			slog.String("source", plan.set))
 		return
 	case r.Jobs == nil:
-		log.Warn("cannot check whether the jobs file is in effect; retrying", slog.Any("error", err))
+		log.Warn("cannot bring the jobs file into effect; retrying", slog.Any("error", err))
 		return
 	case r.Restored:
 		log.Warn("the store was emptied or rolled back; the jobs file was imported again, but other jobs may be lost", slog.Int("jobs", len(r.Jobs)))
@@ -170,7 +155,7 @@ func (plan *podPlan) logSync(file *jobsync.File, o *core.SyncOptions, r *core.Sy
 func (plan *podPlan) logChanges(file *jobsync.File, results []core.PutResult) {
 	const maxLogged = 20 // maximum number of jobs to log individually, per kind of change
 	log := plan.options.Logger
-	count, taken := map[jobfile.ChangeKind]int{}, 0
+	count := map[jobfile.ChangeKind]int{}
 	var paused []string
 	for i := range results {
 		r := &results[i]
@@ -188,10 +173,6 @@ func (plan *podPlan) logChanges(file *jobsync.File, results []core.PutResult) {
 			log.Info("job updated from the jobs file", slog.String("job", ch.ID), slog.String("fields", strings.Join(ch.Fields, ", ")))
 		case ch.Kind == jobfile.Older && count[ch.Kind] <= maxLogged:
 			log.Warn("job not updated: its revision in the jobs file is lower than the stored revision", slog.String("job", ch.ID))
-		}
-		if ch.Kind != jobfile.Older && r.OldSource != "" && r.OldSource != plan.set && taken < maxLogged {
-			taken++
-			log.Warn("job taken over from another source; declare each job in one place only", slog.String("job", ch.ID), slog.String("source", r.OldSource))
 		}
 	}
 	if len(paused) > 0 {

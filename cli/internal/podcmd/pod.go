@@ -92,7 +92,6 @@ type podPlan struct {
 	web      *httpserver.Server // nil without --http
 	notify   *notify.Config     // notification receivers; nil without --notify-file
 	file     *jobsync.File      // jobs to import at startup; nil without --jobs-file, or until the file is valid
-	strict   bool               // an invalid payload makes the job file invalid
 	watcher  *fileWatcher       // nil without --reload
 	set      string             // name under which the file's jobs are declared; see chooseSet
 	prune    bool
