@@ -132,7 +132,7 @@ func TestPayloads(t *testing.T) {
 	for text, want := range map[string]string{
 		`{b: 1, a: 2}`: `{"b":1,"a":2}`,
 		`[1, 1.0, 1e3, -0, 12345678901234567890123]`: `[1,1.0,1e3,-0,12345678901234567890123]`,
-		`[true, False, yes, "no", null]`:                `[true,false,"yes","no",null]`,
+		`[true, False, yes, "no", null]`:             `[true,false,"yes","no",null]`,
 		`2026-01-02`:                                 `"2026-01-02"`,
 		`"<a & b>"`:                                  `"\u003ca \u0026 b\u003e"`,
 		`{$base64: AAH/}`:                            "\x00\x01\xff",

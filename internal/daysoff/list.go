@@ -31,7 +31,7 @@ type listReader struct {
 	started     bool     // a row with a date was read
 	titles      []string // lines without a date, which may be titles above a table
 	header      *header
-	run dailyRun
+	run         dailyRun
 	buffer      *bufio.Reader
 	slashLayout func() string
 }
@@ -58,11 +58,17 @@ func (b *builder) readList(data []byte) error {
 	return nil
 }
 
+// spreadsheetError matches a row whose first cell is a failed formula, which is not a comment.
+var spreadsheetError = regexp.MustCompile(`^#(?:N/A|[A-Z][A-Z/0]+[!?])(?:[\t;,|]|$)`)
+
 // next reads the first line or CSV record of text and returns its length in bytes.
 func (l *listReader) next(text string) int {
 	raw := text[:cmp.Or(strings.IndexByte(text, '\n')+1, len(text))]
 	line := strings.TrimSpace(raw)
 	switch {
+	case spreadsheetError.MatchString(line):
+		l.started = true
+		l.noDate(line)
 	case l.header != nil && strings.HasPrefix(line, "#") && strings.ContainsAny(line, delimiters):
 		l.warn("rows that start with # are ignored (quote the first cell to use them)", "line "+strconv.Itoa(l.line))
 	case strings.Trim(line, delimiters+`" `) == "", line[0] == '#', strings.TrimRight(line, delimiters) == "sep=":

@@ -25,7 +25,7 @@ var (
 type header struct {
 	titles           []string
 	start, end, name int
-	flags []flagColumn
+	flags            []flagColumn
 	delimiter        rune
 }
 

@@ -25,7 +25,7 @@ be the output of systemctl cat.
 
   belfry import timer /etc/systemd/system/backup.timer --tz Europe/Paris > jobs.yaml
   systemctl cat backup.timer backup.service | belfry import timer - --tz Europe/Paris`,
-		Flags: importFlags(),
+		Flags:  importFlags(),
 		Action: env.Action(runTimer),
 	}
 }

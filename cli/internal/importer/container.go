@@ -11,7 +11,7 @@ import (
 type podSpec struct {
 	Containers     []container `yaml:"containers"`
 	InitContainers []container `yaml:"initContainers"`
-	Gates []any `yaml:"schedulingGates"`
+	Gates          []any       `yaml:"schedulingGates"`
 	Deadline       int64       `yaml:"activeDeadlineSeconds"`
 	Other          otherFields `yaml:",inline"`
 }

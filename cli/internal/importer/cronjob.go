@@ -43,7 +43,7 @@ type jobSpec struct {
 	Deadline    int64 `yaml:"activeDeadlineSeconds"`
 	Parallelism *int  `yaml:"parallelism"`
 	Completions *int  `yaml:"completions"`
-	Suspend bool `yaml:"suspend"`
+	Suspend     bool  `yaml:"suspend"`
 	Template    struct {
 		Metadata otherFields `yaml:"metadata"`
 		Spec     podSpec     `yaml:"spec"`

@@ -25,8 +25,8 @@ const MaxLength = 16 << 20
 
 // Options supply settings that the input files do not specify.
 type Options struct {
-	Zone  string // default time zone; if "", a schedule without a zone causes [ErrZone]
-	Queue string // queue for all jobs; "" means the default queue
+	Zone   string // default time zone; if "", a schedule without a zone causes [ErrZone]
+	Queue  string // queue for all jobs; "" means the default queue
 	Prefix string // start of every job ID
 }
 

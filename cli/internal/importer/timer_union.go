@@ -51,4 +51,6 @@ func (e *Entry) absorb(other *Entry) {
 }
 
 // isFixed reports whether the entry has a valid schedule that a union can contain.
-func (e Entry) isFixed() bool { return e.Lost == "" && e.Job.Schedule.Err() == nil && !e.afterCompletion() }
+func (e Entry) isFixed() bool {
+	return e.Lost == "" && e.Job.Schedule.Err() == nil && !e.afterCompletion()
+}

@@ -19,10 +19,10 @@ type importReport struct {
 	table bool
 	list  *output.List // for JSON and YAML
 
-	changes int
-	count             map[jobfile.ChangeKind]int
-	first, notable    []jobfile.Change // the rows of a short and of a long table
-	rejected jobsync.Rejections
+	changes        int
+	count          map[jobfile.ChangeKind]int
+	first, notable []jobfile.Change // the rows of a short and of a long table
+	rejected       jobsync.Rejections
 }
 
 func newImportReport(out io.Writer, format, input string) *importReport {

@@ -13,11 +13,11 @@ import (
 
 // A Batch holds the job files that one command checks or imports together.
 type Batch struct {
-	Len       int             // number of jobs
+	Len int // number of jobs
 
 	calendars []core.Calendar // from all files
-	files    []*stream
-	takeFrom []string // stored sources that have lost a job to another file of the batch
+	files     []*stream
+	takeFrom  []string // stored sources that have lost a job to another file of the batch
 
 	links      *joblinks.Checker // set by put
 	notApplied map[string]bool   // jobs that put has rejected, or ignored because of their revision
