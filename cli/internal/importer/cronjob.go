@@ -129,6 +129,8 @@ func (c *cronJob) policies(e *Entry) {
 	case "Forbid":
 		if c.Spec.Deadline == nil { // Kubernetes starts the latest missed run when the previous one ends
 			e.Job.Overlap = core.OverlapQueue
+		} else {
+			e.remark("Kubernetes could start an overlapping run later, within startingDeadlineSeconds, but belfry skips it; set overlap: queue to run it")
 		}
 	default:
 		e.leaveOut("concurrencyPolicy %q is unknown; use Allow, Forbid or Replace", c.Spec.Concurrency)

@@ -22,6 +22,7 @@ jobs:
       cap: 6m0s
 
   # CronJob db-backup: 0 3 */2 * SUN, image postgres:17
+  # - Kubernetes could start an overlapping run later, within startingDeadlineSeconds, but belfry skips it; set overlap: queue to run it
   # - the command ran in the image postgres:17
   # - Kubernetes supplied these variables, so set them in the environment of the belfry pods, and pass passwords through the payload's secrets: PGPASSWORD, all of envFrom
   # - volumes were mounted at /backup
