@@ -58,7 +58,7 @@ type Options struct {
 	CheckJob func(*core.Job) error
 
 	// TrustCLI exempts requests of the belfry command from CheckJob. The command runs handlers.Check
-	// itself, and for an import it only warns.
+	// itself.
 	TrustCLI bool
 
 	// Archive is an optional source of whole logs and old outcomes. Use [archive.NewFinder] to read

@@ -15,7 +15,9 @@ import (
 // An entry is a Go name ("core.Options.Drain"), a command ("job skip"), a flag ("--drain"), a JSON
 // field ("max_runs"), a path of the OpenAPI document ("/tokens/{name}") or a metric. It also covers
 // all that belongs to it, such as a command's flags. No entry excuses a changed value in stored data.
-var breaks = []string{"literal_body", "literal_stdin", "unrestricted_params"}
+var breaks = []string{
+	"literal_body", "literal_stdin", "unrestricted_params", "warning", "pod --strict", "job import --strict", "import timer --union",
+}
 
 // isDeliberate reports whether an entry of [breaks] covers a name or a command line.
 func isDeliberate(name string) bool {

@@ -79,6 +79,45 @@ func TestHeavy_GroupRateCoversRecurringJobsAndRetries(t *testing.T) {
 	})
 }
 
+// One producer sets the rate, and another forgets it. Its tasks last for many windows, and so does the rate.
+func TestGroupRateCoversTasksWithoutOne(t *testing.T) {
+	for _, limit := range []int{0, 20} {
+		clustertest.WithPods(t, 3, new(clustertest.Gauge).During(300*time.Millisecond), func(t *testing.T, c *clustertest.Cluster) {
+			rate := core.Rate{Starts: 5, Per: time.Minute}
+			c.EnqueueMany(2, core.Task{Group: "crm", GroupLimit: limit, GroupRate: rate})
+			time.Sleep(5 * time.Second)
+			c.EnqueueMany(28, core.Task{Group: "crm", GroupLimit: limit})
+			time.Sleep(6 * time.Minute)
+			if n := len(c.Ran("")); n != 30 {
+				t.Errorf("%d of 30 tasks ran", n)
+			}
+			checkRate(c, rate)
+
+			c.EnqueueMany(20, core.Task{Group: "crm", GroupLimit: limit})
+			time.Sleep(time.Minute)
+			if n := len(c.Ran("")); n != 50 {
+				t.Errorf("only %d of 50 tasks ran, although no task has had the rate for six minutes", n)
+			}
+		})
+	}
+}
+
+func TestGroupRateEndsWhenItsJobDropsIt(t *testing.T) {
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+		job := core.Job{ID: "sync", Handler: "work", Schedule: core.Every(10 * time.Second), Group: "crm", GroupRate: core.Rate{Starts: 1, Per: time.Hour}}
+		c.Put(job)
+		time.Sleep(time.Minute)
+		c.WantRuns(job.ID, 1)
+
+		job.GroupRate = core.Rate{}
+		c.Put(job)
+		time.Sleep(2 * time.Minute)
+		if n := len(c.Ran(job.ID)); n < 6 {
+			t.Errorf("the job ran only %d times after its rate was removed", n)
+		}
+	})
+}
+
 // The tasks in a long line cost nothing while they wait, start in order, and outlive their pods.
 func TestRelease_LongLineOfWaitingTasks(t *testing.T) {
 	for name, limit := range map[string]core.Task{

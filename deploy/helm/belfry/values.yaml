@@ -38,7 +38,6 @@ existingSecret:
   backendKey: backend # the URL of Redis or etcd, unless backend.url is set
 
 # A job file that the pods import at startup and whenever it changes. Set either content or existingConfigMap.
-# Add --strict to extraArgs to reject a file in which a job has an invalid payload.
 jobs:
   content: "" # as in --set-file jobs.content=jobs.yaml
   existingConfigMap: ""
