@@ -225,17 +225,6 @@ func jobProblemCases() []problemCase {
 			fix: func(x *site) { x.run("job update j --every 4s") },
 		},
 		{
-			kind: health.JobSetting, severity: health.Notice, advice: "belfry job update",
-			create: func(x *site) {
-				x.addJob("j --every 1h --group api")
-				x.addJob("k --every 1h --group api --group-rate 10/1m")
-			},
-		},
-		{
-			kind: health.JobSetting, severity: health.Notice, why: "j", advice: "belfry job update",
-			create: func(x *site) { x.addJob("j --every 1h --misfire-until 10s") },
-		},
-		{
 			kind: health.JobSetting, severity: health.Notice, why: "j", advice: "--requires-within",
 			create: func(x *site) {
 				x.addJob("sales --every 1h --on-success j")

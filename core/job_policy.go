@@ -59,7 +59,7 @@ const (
 // no pod claims it in time. [Misfire.After] sets the allowed delay.
 type Misfire struct {
 	Mode  MisfireMode   `json:"mode,omitempty"`
-	After time.Duration `json:"after,omitempty"` // misfire threshold; 0 means three times the job's interval, but at least 5 s and at most 1 min
+	After time.Duration `json:"after,omitempty"` // misfire threshold; 0 means three times the job's interval, but at most 1 min or Until, and at least 5 s
 
 	// Until limits how late a missed fire time may run. A missed fire time that is older than Until
 	// is skipped. By default, there is no limit.

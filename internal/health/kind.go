@@ -140,10 +140,8 @@ const (
 	// JobRemoved means that the job was removed from its job file, but still runs. It is never severe.
 	JobRemoved Kind = "job-removed"
 
-	// JobSetting means that the job's misfire.until is below its misfire.after.
-	// It also applies if a join has no requires_within although two
-	// of its upstream jobs fire equally often. The check sees no tasks, and in a large cluster only the
-	// notable jobs. It is never severe.
+	// JobSetting means that a join has no requires_within although two of its upstream jobs fire equally
+	// often. In a large cluster, the check sees only the notable jobs. It is never severe.
 	JobSetting Kind = "job-setting"
 
 	// PodFailing means that five new tasks or working jobs in a row have failed on one pod, with no

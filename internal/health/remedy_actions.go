@@ -110,10 +110,6 @@ func withLabel(id, label string) Remedy {
 	return action("with "+command("job update", id, "--label", label), plain("to "+label+", by editing "), jobLink(id, id))
 }
 
-func withSetting(id, flag, value string) Remedy {
-	return action("with "+command("job update", id, flag, value), plain("("+value+"), by editing "), jobLink(id, id))
-}
-
 func withTimeWindow(id string) Remedy {
 	return action("with "+command("job update", id, "--requires-within", "DURATION"), plain("by editing "), jobLink(id, id))
 }

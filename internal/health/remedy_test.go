@@ -48,7 +48,6 @@ func exampleActions() map[string][]Remedy {
 		"withJobLogs":       {withJobLogs("a")},
 		"withLabel":         {withLabel("a", "team=x")},
 		"withQueueRate":     {withQueueRate("q")},
-		"withSetting":       {withSetting("a", "--group-rate", "10/1m"), withSetting("a", "--misfire-after", "5s")},
 		"withSuccessLink":   {withSuccessLink()},
 		"withSuccessLinkTo": {withSuccessLinkTo("c")},
 		"withTaskCancel":    {withTaskCancel("h~1")},

@@ -250,8 +250,12 @@ func (s *Spec) MisfireThreshold(fire clock.Micros) clock.Micros {
 	if next := clock.FromTime(s.Resolved.Next(fire.Time())); next != 0 {
 		interval = next - fire
 	}
-	if interval == 0 {
-		return maxMisfireAfter
+	limit := maxMisfireAfter
+	if interval != 0 {
+		limit = min(limit, misfireIntervals*interval)
 	}
-	return max(MinMisfireAfter, min(misfireIntervals*interval, maxMisfireAfter))
+	if s.Misfire.Until != 0 { // it applies only to misfires
+		limit = min(limit, clock.FromDuration(s.Misfire.Until))
+	}
+	return max(MinMisfireAfter, limit)
 }

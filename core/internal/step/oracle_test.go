@@ -14,6 +14,7 @@ type oracle struct {
 	spec    *jobdef.Spec
 	old     *jobdef.Spec // definition before the current step
 	next    clock.Micros // next fire time that must be decided; 0 means none
+	oldNext clock.Micros // value of next before the current step
 	last    clock.Micros // latest decided fire time
 	claimed int          // scheduled triggers claimed since the job was created
 	before  int          // value of claimed before the current step
@@ -68,7 +69,7 @@ func (o *oracle) wrote(before, next *State, ef *Effects, events []Event, now clo
 			}
 		}
 	}
-	o.before, o.old = o.claimed, o.spec
+	o.before, o.old, o.oldNext = o.claimed, o.spec, o.next
 	if sp := ef.Spec; sp != nil && o.spec != nil && next.Mode != ModeDeleted && o.spec.Schedule == sp.Schedule &&
 		(!o.spec.NotBefore.Equal(sp.NotBefore) || !o.spec.NotAfter.Equal(sp.NotAfter)) && (o.next == 0 || o.next > now) {
 		o.takeBackSkips(now) // the same step applies the skips again, within the new bounds
@@ -131,9 +132,23 @@ func (o *oracle) close(now clock.Micros, why string) error {
 	return nil
 }
 
+// catchUp switches a job that is behind to its edited schedule sp. That happens once the old fire times
+// before the first of the new schedule are decided.
+func (o *oracle) catchUp(sp *jobdef.Spec, now clock.Micros) {
+	if sp == nil || o.mode != ModeEnabled || o.oldNext == 0 || sp.OneOff() != 0 || !o.reschedules(sp) {
+		return
+	}
+	edited := oracle{spec: sp, claimed: o.claimed}
+	first := edited.after(max(o.oldNext-1, o.last))
+	if first != 0 && first <= now && (o.next == 0 || o.next >= first) {
+		o.spec, o.next = sp, first
+	}
+}
+
 // decided checks the decisions of a step in fire time order.
 func (o *oracle) decided(before, next *State, ef *Effects, now clock.Micros) error {
 	for {
+		o.catchUp(ef.Spec, now)
 		f := o.next
 		switch r := next.find(f); {
 		case f == 0:
@@ -267,11 +282,15 @@ func lateness(sp *jobdef.Spec, f clock.Micros) clock.Micros {
 	if sp.Misfire.After != 0 {
 		return clock.FromDuration(sp.Misfire.After)
 	}
+	limit := clock.Minute
+	if until := clock.FromDuration(sp.Misfire.Until); until != 0 {
+		limit = min(max(until, 5*clock.Second), limit)
+	}
 	next := sp.Schedule.For(sp.ID).Next(f.Time())
 	if next.IsZero() {
-		return clock.Minute
+		return limit
 	}
-	return min(max(3*(clock.FromTime(next)-f), 5*clock.Second), clock.Minute)
+	return min(max(3*(clock.FromTime(next)-f), 5*clock.Second), limit)
 }
 
 // covers reports whether a run was live from a to b.
@@ -317,9 +336,9 @@ func (o *oracle) attempts(before, next *State, ef *Effects, events []Event, now 
 		switch {
 		case taken && (ev == nil || ev.Type != EventReleased) && owners(old.Owner()) != Dead && held(old.Claim) && now <= old.Due+testTTL-slack:
 			return fmt.Errorf("%s was taken from %s, which is alive and holds a claim valid until %s", clockText(old.Fire), old.Owner(), clockText(old.Due))
-		case r != nil && r.Takeovers > old.Takeovers && (r.Takeovers > maxTakeovers || sp.Recover != jobdef.RecoverRerun):
+		case r != nil && r.Takeovers > old.Takeovers && (r.Takeovers > maxTakeovers || !mayRerun(sp)):
 			return fmt.Errorf("%s was taken over %d times under %s", clockText(old.Fire), r.Takeovers, sp.Recover)
-		case r == nil && findEnd(ef, old.Fire, Lost) != nil && sp.Recover == jobdef.RecoverRerun && old.Takeovers < maxTakeovers && next.Mode != ModeDeleted && findEnd(ef, old.Fire, Lost).Run.Retired == nil:
+		case r == nil && findEnd(ef, old.Fire, Lost) != nil && mayRerun(sp) && old.Takeovers < maxTakeovers && next.Mode != ModeDeleted && findEnd(ef, old.Fire, Lost).Run.Retired == nil:
 			return fmt.Errorf("%s was lost after only %d takeovers with recover=rerun", clockText(old.Fire), old.Takeovers)
 		}
 		if err := o.retried(old, r, ev, ef, before.Mode); err != nil {
@@ -448,4 +467,10 @@ func (o *oracle) put(sp *jobdef.Spec, now clock.Micros) error {
 		o.resume(now)
 	}
 	return nil
+}
+
+// mayRerun is the oracle's rule for repeating a run whose pod died.
+func mayRerun(sp *jobdef.Spec) bool {
+	hasRetries := sp.Retry.Max > 0 && sp.EveryPod == "" && !sp.Enqueued()
+	return sp.Recover == jobdef.RecoverRerun || sp.Recover == jobdef.RecoverAuto && hasRetries
 }

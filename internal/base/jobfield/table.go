@@ -274,7 +274,7 @@ var table = []Section{
 		{
 			Name: "misfire.after", Of: Jobs, Label: "Misfire threshold", Example: `"1m"`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "A fire time counts as missed if no pod claims it within this {duration}.",
-			Default: "three times the job's interval, but at least 5s and at most 1m",
+			Default: "three times the job's interval, but at most 1m or `misfire.until`, and at least 5s",
 		},
 		{
 			Name: "misfire.until", Of: Jobs, Label: "Maximum age of a missed run", Example: `"2h"`, Needs: Nothing, RunWith: NotCopied,
