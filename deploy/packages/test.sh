@@ -120,9 +120,9 @@ check_access() {
 
 check_removal() {
 	step "removal keeps the job data" "apt-get remove -y belfry
-		no pgrep -x belfry
 		no test -e /usr/bin/belfry
 		test -d /var/lib/belfry/raft -a -f /etc/belfry/belfry.env"
+	eventually "removal stops the pod" "no pgrep -x belfry"
 	step "reinstall" "apt-get install -y --no-install-recommends /root/new.deb; systemctl start belfry"
 	eventually "the job exists after the reinstall" "belfry job get kept --backend raft"
 	step "purge removes everything" "apt-get purge -y belfry

@@ -2,6 +2,7 @@ package jobcmd
 
 import (
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -60,6 +61,8 @@ func changeZone(c *cli.Context, job *core.Job) error {
 		return nil
 	case bounds || job.Schedule == (core.Schedule{}):
 		return nil
+	case len(zones) == 0 && job.Schedule.Location() != time.UTC:
+		return cmdutil.Usagef("--tz: the time zone is part of the start of %q; give the schedule again with --schedule", job.Schedule)
 	case len(zones) > 1:
 		return cmdutil.Usagef("--tz: the schedule %q uses several time zones; give each part again with --schedule or --cron", job.Schedule)
 	}

@@ -24,7 +24,7 @@ func TestInterruptedIsNotFailed(t *testing.T) {
 		})
 		at := core.At(time.Now().Add(2 * time.Second))
 		c.Put(
-			core.Job{ID: "abandon", Handler: "work", Schedule: at, Retry: core.Retry{Max: 1}},
+			core.Job{ID: "abandon", Handler: "work", Schedule: at, Retry: core.Retry{Max: 1}, Recover: core.RecoverAbandon},
 			core.Job{ID: "rerun", Handler: "work", Schedule: at, Recover: core.RecoverRerun},
 		)
 		time.Sleep(10 * time.Second)

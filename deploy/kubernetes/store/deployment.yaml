@@ -17,9 +17,9 @@ spec:
       labels:
         app: "belfry"
     spec:
-      # No preStop hook is needed, because a pod drains on SIGTERM. It waits up to --drain for running
-      # jobs, and exits at most 10 seconds later.
-      terminationGracePeriodSeconds: 60
+      # No preStop hook is needed, because a pod drains on SIGTERM. It finishes the runs that cannot be
+      # repeated, unless --drain sets a limit. It then exits at most 10 seconds after that limit.
+      terminationGracePeriodSeconds: 21600
       automountServiceAccountToken: false
       enableServiceLinks: false # service links would add environment variables that start with BELFRY_
       securityContext:
