@@ -39,7 +39,6 @@ type Judge struct {
 	Starters JoinStarters
 
 	upstream map[string][]*core.JobStatus // see upstreamOf
-
 }
 
 // JobProblems returns the problems of one job. Unlike [Judge.Health], it is not safe for concurrent use.

@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )

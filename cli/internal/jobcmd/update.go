@@ -28,8 +28,8 @@ func updateCommand(env *cmdutil.Env, definition []cli.Flag) *cli.Command {
 		Usage:     "change fields of a job",
 		ArgsUsage: "ID [-- PROGRAM ARGUMENTS...]",
 		Description: `Changes only the fields whose flags you give, and prints the changes. A new schedule takes effect
-from the current time. If another client changes the job concurrently, your change is applied to the
-updated job.
+from the current time, or from the job's oldest overdue fire time. If another client changes the job
+concurrently, your change is applied to the updated job.
 
 To reset a field to its default, set a number or duration to 0, a text or time to "", and a policy
 to the name of its default. --label KEY- removes a label. The values of other repeatable flags, such

@@ -57,10 +57,14 @@ func openFile(name string) (*os.File, error) {
 	return f, nil
 }
 
-// sourceOf returns the source of the file at path, whose name field has the given value.
+// sourceOf returns the source of the file at path, whose name field has the given value. A pipe,
+// such as /dev/fd/63, has none, because its path does not identify its content.
 func sourceOf(name, path string) (string, error) {
 	if name != "" || path == "-" {
 		return name, nil
+	}
+	if info, err := os.Stat(path); path == "/dev/stdin" || err == nil && !info.Mode().IsRegular() {
+		return "", nil
 	}
 	source, err := filepath.Abs(path)
 	if err != nil {

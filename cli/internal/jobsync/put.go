@@ -61,7 +61,7 @@ func (b *Batch) putPage(ctx context.Context, s client.Client, f *stream, page *j
 			return err
 		}
 		cmdutil.LimitGarbage()
-		if o.DryRun && replacesManualJob(&r, f) {
+		if o.DryRun && replacesManualJob(&r) {
 			r.Err = manualJobError(r.Job.ID)
 		}
 		ch, rejection := file.describe(&r, b.Len)
@@ -94,13 +94,14 @@ func (b *Batch) validJobs(f *stream, jobs []core.Job, report Report) ([]core.Job
 	return valid, nil
 }
 
-// replacesManualJob reports whether f would change a job that came from no file. A file adopts such
-// a job only if the definitions agree, as they do after an export.
-func replacesManualJob(r *core.PutResult, f *stream) bool {
-	return r.Kind == core.PutChanged && r.OldSource == "" && f.source != ""
+// replacesManualJob reports whether the import would change a job that came from no file, or from
+// unnamed standard input. A file adopts such a job only if the definitions agree, as after an export.
+func replacesManualJob(r *core.PutResult) bool {
+	return r.Kind == core.PutChanged && r.OldSource == ""
 }
 
 func manualJobError(id string) error {
 	return cmdutil.Usagef("job %q: the stored job has another definition and came from no job file; "+
-		"choose another ID, delete the stored job, or first import the file with the definition from belfry job export", id)
+		"choose another ID, delete the stored job, or first import the file with the definition from belfry job export "+
+		`(standard input needs a top-level "name" for that)`, id)
 }

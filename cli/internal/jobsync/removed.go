@@ -3,7 +3,6 @@ package jobsync
 import (
 	"context"
 	"maps"
-	"path/filepath"
 	"slices"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
@@ -107,25 +106,13 @@ func (r *Removal) add(job *core.JobStatus, f *stream) error {
 // mayOwn is like owns, but it does not need the tags of the directories.
 func (b *Batch) mayOwn(source string) bool {
 	file, tag := jobsource.Split(source)
-	return b.firstFile(func(f *stream) bool { return f.source == file || f.inDirectoryNamed(tag.Base) }) != nil
+	return b.firstFile(func(f *stream) bool { return f.source == file || f.directory != "" && f.place == tag.Place }) != nil
 }
 
 // owns reports whether a stored source is a file of the batch, or was in one of its directories.
 func (b *Batch) owns(source string) bool {
 	file, tag := jobsource.Split(source)
 	return b.firstFile(func(f *stream) bool { return f.source == file || f.directory != "" && f.tag == tag }) != nil
-}
-
-func (f *stream) inDirectoryNamed(base string) bool {
-	return f.directory != "" && directoryName(f.directory) == base
-}
-
-// directoryName returns the last element of a path, which has no separator even for the root.
-func directoryName(path string) string {
-	if _, name := filepath.Split(path); name != "" {
-		return name
-	}
-	return "."
 }
 
 // tagDirectories sets the tag of each file that is in a directory.
@@ -136,30 +123,30 @@ func (b *Batch) tagDirectories(stored []string) {
 			members[f.directory] = append(members[f.directory], f)
 		}
 	}
-	for path, files := range members {
+	for _, files := range members {
 		sources := make([]string, len(files))
 		for i, f := range files {
 			sources[i] = f.source
 		}
-		tag := identify(directoryName(path), sources, stored)
+		tag := identify(files[0].place, sources, stored)
 		for _, f := range files {
 			f.tag = tag
 		}
 	}
 }
 
-// identify recognizes a directory by its name and by the tag with which its files were stored. If the
+// identify recognizes a directory by its place and by the tag with which its files were stored. If the
 // files have several tags, some came from another directory, whose other files must not be pruned. The
 // directory then gets a new tag, as at its first import.
-func identify(base string, files, stored []string) jobsource.Directory {
+func identify(place string, files, stored []string) jobsource.Directory {
 	var tags []jobsource.Directory
 	for _, source := range stored {
-		if file, tag := jobsource.Split(source); tag.Base == base && slices.Contains(files, file) && !slices.Contains(tags, tag) {
+		if file, tag := jobsource.Split(source); tag.Place == place && slices.Contains(files, file) && !slices.Contains(tags, tag) {
 			tags = append(tags, tag)
 		}
 	}
 	if len(tags) == 1 {
 		return tags[0]
 	}
-	return jobsource.NewDirectory(base, files)
+	return jobsource.NewDirectory(place, files)
 }

@@ -20,6 +20,7 @@ type stream struct {
 	displayName string
 	source      string              // see [File.Source]
 	directory   string              // see [input]
+	place       string              // see [input]
 	tag         jobsource.Directory // set by [Batch.Scan] if the file is in a directory
 
 	file  *os.File
@@ -28,7 +29,7 @@ type stream struct {
 
 // openStream validates a job file. The caller must call close.
 func openStream(ctx context.Context, env *cmdutil.Env, in input) (*stream, error) {
-	f := &stream{displayName: cmdutil.DisplayName(in.path), directory: in.directory}
+	f := &stream{displayName: cmdutil.DisplayName(in.path), directory: in.directory, place: in.place}
 	if err := f.open(ctx, env, in.path); err != nil {
 		f.close()
 		return nil, err

@@ -83,7 +83,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	moved := rescheduled || !sameBounds // also true for a new job
 	scheduleEnds := moved || next.Exhausted(s.state.Claimed)
 	keepsFireTime := exists && s.spec.AfterCompletion() && next.AfterCompletion() // it is computed again
-	from := s.env.Now // the new schedule applies after this time
+	from := s.env.Now                                                             // the new schedule applies after this time
 	if exists && scheduleEnds && !keepsFireTime {
 		from = s.switchTime(next)
 		if !s.decideThrough(from, "edited") {

@@ -36,16 +36,16 @@ var absolutePath = regexp.MustCompile(`^(/|[A-Za-z]:\\|\\\\)`)
 // IsName reports whether a source is a name that its author chose.
 func IsName(source string) bool { return IsOwner(source) && !absolutePath.MatchString(source) }
 
-// A Directory identifies a directory of job files. It does not depend on the directory's path, which
-// differs between checkouts of one repository and can be equal for unrelated repositories.
+// A Directory identifies a directory of job files. Its place alone would not suffice, because that can
+// be equal for unrelated repositories.
 type Directory struct {
-	Base string // the last element of the path
-	ID   string
+	Place string // the path within its Git repository, or else the absolute path
+	ID    string
 }
 
 // NewDirectory returns the identity for the first import of a directory with the given files.
-func NewDirectory(base string, files []string) Directory {
-	return Directory{Base: base, ID: digest(files)}
+func NewDirectory(place string, files []string) Directory {
+	return Directory{Place: place, ID: digest(files)}
 }
 
 // Join returns the source of a file in a directory. It returns file if dir is zero.
@@ -53,10 +53,10 @@ func Join(file string, dir Directory) string {
 	if dir == (Directory{}) {
 		return file
 	}
-	return file + " (directory " + dir.Base + "/, " + dir.ID + ")"
+	return file + " (directory " + dir.Place + "/, " + dir.ID + ")"
 }
 
-var tagged = regexp.MustCompile(`(?s)^(.*) \(directory ([^/]*)/, ([0-9a-f]{12})\)$`)
+var tagged = regexp.MustCompile(`(?s)^(.*) \(directory (.*)/, ([0-9a-f]{12})\)$`)
 
 // Split reverses [Join].
 func Split(source string) (file string, dir Directory) {
@@ -67,7 +67,7 @@ func Split(source string) (file string, dir Directory) {
 	if parts == nil {
 		return source, Directory{}
 	}
-	return parts[1], Directory{Base: parts[2], ID: parts[3]}
+	return parts[1], Directory{Place: parts[2], ID: parts[3]}
 }
 
 // Same reports whether two sources are the same file or set, with or without a directory's tag.

@@ -3,7 +3,7 @@ package jobsource
 import "testing"
 
 func TestSplitReversesJoin(t *testing.T) {
-	for _, dir := range []Directory{{}, NewDirectory("jobs", []string{"a", "b"}), NewDirectory("my (old) jobs", nil)} {
+	for _, dir := range []Directory{{}, NewDirectory("jobs", []string{"a", "b"}), NewDirectory("team/my (old) jobs", nil)} {
 		for _, file := range []string{"billing", "billing (EU)", "/srv/jobs/a.yaml", "a (directory b)"} {
 			source := Join(file, dir)
 			if gotFile, gotDir := Split(source); gotFile != file || gotDir != dir {
