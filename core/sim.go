@@ -15,6 +15,7 @@ import (
 
 // A SimState is a read-only copy of the parts of a job's state that the simulation checks.
 type SimState struct {
+	Epoch        string
 	Rev          uint64 // revision of the job's definition
 	Mode         string // "enabled", "paused" or "deleted"
 	Cursor, Last time.Time
@@ -62,6 +63,7 @@ func SimDecode(b []byte) (SimState, error) {
 		return SimState{}, err
 	}
 	out := SimState{
+		Epoch:      state.Epoch,
 		Rev:        state.SpecRev,
 		Mode:       []string{"enabled", "paused", "deleted"}[state.Mode],
 		Cursor:     state.Cursor.Time(),

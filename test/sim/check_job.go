@@ -314,7 +314,7 @@ func (s *transition) checkDecided() {
 	if s.new.Last.After(s.old.Last) && !from.IsZero() {
 		fires = s.plan.fires(&s.oldJob, from, s.new.Last)
 	}
-	fires = s.withoutNewlyExcluded(fires)
+	fires = s.withEditedSchedule(s.withoutNewlyExcluded(fires))
 	if s.plan.Rest > 0 || s.j.plan.Rest > 0 {
 		fires = append(fires, s.completionFires(fires)...)
 	} else if at := s.j.plan.At; s.new.Rev != s.old.Rev && at != s.plan.At && at == s.new.Last.UnixMilli() && find(s.new.Runs, s.new.Last) != nil && find(s.old.Runs, s.new.Last) == nil {
@@ -395,13 +395,40 @@ func (s *transition) checkSkipped() {
 		return
 	}
 	to := s.sent.Add(-s.c.w.slack() - s.oldJob.Jitter)
-	if s.catchesUp() && !s.new.Cursor.After(to) { // the new schedule applies from its cursor on
-		to = s.new.Cursor.Add(-time.Millisecond)
+	if due := s.dueAfterEdit(to); len(due) > 0 {
+		to = time.UnixMilli(due[0] - 1)
 	}
 	if f := s.plan.fires(&s.oldJob, from, to); len(f) > 0 && (s.new.Mode != "enabled" || scheduleChanged(&s.oldJob, &s.j.job)) {
 		s.fail("silent loss", "the schedule was removed at about %v, but fire time %v is not decided", s.sent, time.UnixMilli(f[0]).UTC())
 	}
 }
+
+// dueAfterEdit returns the fire times up to t with which an edited schedule replaces those that were
+// overdue.
+func (s *transition) dueAfterEdit(t time.Time) []int64 {
+	edited := s.known && s.new.Rev != s.old.Rev && s.new.Mode != "deleted" && scheduleChanged(&s.oldJob, &s.j.job)
+	recurs := s.j.plan.At == 0 && s.j.plan.Rest == 0
+	exhausted := s.j.job.MaxRuns > 0 && s.old.Claimed >= uint64(s.j.job.MaxRuns)
+	if !edited || !recurs || exhausted || s.old.Mode != "enabled" || s.old.Cursor.IsZero() {
+		return nil
+	}
+	return s.j.plan.fires(&s.j.job, s.old.Cursor, t)
+}
+
+// withEditedSchedule corrects the old schedule's fire times for an edit that has also decided overdue
+// fire times of the new schedule.
+func (s *transition) withEditedSchedule(fires []int64) []int64 {
+	decided := s.dueAfterEdit(s.new.Last)
+	skippedByAdoption := s.adopts() && uint64(len(fires)) == s.new.Counts.Fires-s.old.Counts.Fires
+	if len(decided) == 0 || decided[0] > s.at.UnixMilli() || skippedByAdoption {
+		return fires
+	}
+	return append(slices.DeleteFunc(fires, func(f int64) bool { return f >= decided[0] }), decided...)
+}
+
+// adopts reports whether the commit is the job's first after a rollback. It skips the overdue fire
+// times before it applies an edit.
+func (s *transition) adopts() bool { return s.new.Epoch != s.old.Epoch }
 
 // catchesUp reports whether the job stays enabled, and continues no earlier than at its old cursor.
 func (s *transition) catchesUp() bool {
@@ -429,7 +456,7 @@ func (s *transition) checkRestart() {
 		s.fail("restart", "at %v the schedule begins in the past, at %v", s.sent, s.new.Cursor)
 	}
 	from := s.sent.Add(max(2*maxOffset, s.c.w.skewBound()))
-	if s.catchesUp() && s.j.plan.At == 0 && s.old.Cursor.Before(from) {
+	if s.catchesUp() && !s.adopts() && s.j.plan.At == 0 && s.old.Cursor.Before(from) {
 		from = s.old.Cursor
 	}
 	if next := s.new.Last.Add(time.Millisecond); next.After(from) {
