@@ -75,10 +75,9 @@ func TestHeadlineNamesADeadVoter(t *testing.T) {
 func TestHeadlineIgnoresAdviceAboutASetting(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
-	rated, unrated := hourly("rated", "work"), hourly("unrated", "work")
-	rated.Group, rated.GroupRate = "api", core.Rate{Starts: 1, Per: time.Minute}
-	unrated.Group = "api"
-	v.put(rated, unrated)
-	v.do("the home page", navigate(v.base), headline("Nothing urgent", ""), see("unrated has a risky setting"))
+	sales, stock := hourly("sales", "work"), hourly("stock", "work")
+	sales.OnSuccess, stock.OnSuccess = []string{"report"}, []string{"report"}
+	v.put(core.Job{ID: "report", Handler: "work", Schedule: core.Manual(), Requires: []string{"sales", "stock"}}, sales, stock)
+	v.do("the home page", navigate(v.base), headline("Nothing urgent", ""), see("report has a risky setting"))
 	v.checkScriptErrors()
 }

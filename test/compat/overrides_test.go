@@ -49,7 +49,8 @@ func (x *scenario) storeOverrides(bin, queue string) {
 // compareOverrides checks that both versions show the same jobs and overrides for a queue.
 func (x *scenario) compareOverrides(released, current, queue string) {
 	x.t.Helper()
-	for line, text := range map[string]string{"job get " + queue + "/resend": "C-7", "job export": "jitter", "maintenance status": "campaign"} {
+	export := "job export --prefix " + queue + "/" // only the release would export the tasks
+	for line, text := range map[string]string{"job get " + queue + "/resend": "C-7", export: "jitter", "maintenance status": "campaign"} {
 		old := must(x.t, released, x.s, line+" -o json")
 		if !strings.Contains(old.out, text) {
 			x.t.Errorf("belfry %s does not show %s: %s", line, text, old.out)
