@@ -136,10 +136,7 @@ func (s Schedule) ExcludedUntil(t time.Time) (end time.Time, off bool) {
 		return time.Time{}, false
 	}
 	zone := time.UTC
-	if s.kind == scheduleCron {
-		spec := s.cron.Value()
-		zone = spec.Location()
-	} else if s.kind == scheduleEvery {
+	if s.kind != scheduleUnion {
 		zone = s.Location()
 	}
 	last, off := s.excluded.rangeEnd(DayOf(t.In(zone).Date()))

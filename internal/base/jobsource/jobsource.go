@@ -10,7 +10,7 @@ package jobsource
 
 import (
 	"crypto/sha256"
-	"fmt"
+	"encoding/hex"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,7 +23,7 @@ func Anonymous(ids []string) string { return anonymousPrefix + digest(ids) }
 
 func digest(texts []string) string {
 	sum := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(texts)), "\n")))
-	return fmt.Sprintf("%x", sum[:6])
+	return hex.EncodeToString(sum[:6])
 }
 
 // IsOwner reports whether a source identifies a file or set. An anonymous source does not, because
