@@ -63,16 +63,16 @@ func describeZone(zone string) string {
 // describeEvery describes an interval schedule. It includes the time of day if that is constant,
 // because users may not expect "every 24h" to fire at midnight UTC.
 func describeEvery(period, anchor int64) string {
-	const hour, day = 3600 * 1000, 24 * 3600 * 1000
+	const hour = 3600 * 1000
 	text := "every " + cron.PeriodWords(period)
 	switch {
 	case anchor != 0:
 		return text + " from " + describeInstant(anchor, time.UTC) + ", UTC"
-	case period%(7*day) == 0:
+	case period%(7*dayMillis) == 0:
 		return text + ", on Thursday at 00:00, UTC" // 1 January 1970 was a Thursday
-	case period%day == 0:
+	case period%dayMillis == 0:
 		return text + ", at 00:00, UTC"
-	case period > hour && day%period == 0:
+	case period > hour && dayMillis%period == 0:
 		return text + " from 00:00, UTC"
 	}
 	return text

@@ -51,11 +51,8 @@ func (s Schedule) countsLocalDays() bool {
 	return s.kind == scheduleEvery && s.zone != "" && s.every%dayMillis == 0
 }
 
-// nextLocalDay is nextEvery for a schedule that counts local days.
+// nextLocalDay is nextEvery for a schedule that counts local days. after must not precede the anchor.
 func (s Schedule) nextLocalDay(after int64) int64 {
-	if after < s.at {
-		return s.at
-	}
 	zone := s.Location()
 	_, offset := time.UnixMilli(s.at).In(zone).Zone()
 	first := s.at + int64(offset)*1000 // as shown on the local clock

@@ -270,11 +270,11 @@ func (s Schedule) nextIgnoringExclusions(t time.Time) time.Time {
 // nextEvery returns the smallest at + k*every (k >= 0) that is greater than after. All values are
 // in milliseconds.
 func (s Schedule) nextEvery(after int64) int64 {
-	if s.countsLocalDays() {
-		return s.nextLocalDay(after)
-	}
 	if after < s.at {
 		return s.at
+	}
+	if s.countsLocalDays() {
+		return s.nextLocalDay(after)
 	}
 	return after + s.every - (after-s.at)%s.every
 }
