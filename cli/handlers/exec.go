@@ -63,8 +63,8 @@ type Exec struct {
 	// Secrets controls which secrets jobs may use. If it is nil, jobs cannot use secrets.
 	Secrets *Secrets
 
-	// Grace is how long a program may take to exit after SIGTERM. After that time, the program's
-	// process group is killed.
+	// Grace is how long a program may take to exit after SIGTERM. After that time, the program and
+	// its children are killed.
 	//
 	// The default is 3s. A pod waits only a limited time for a cancelled handler, and the default
 	// ends the program within that time.
@@ -96,11 +96,11 @@ const defaultGrace = 3 * time.Second
 //
 // Three events can stop the program early:
 //
-//   - The context is done. Run sends SIGTERM to the program's process group, and sends SIGKILL
+//   - The context is done. Run sends SIGTERM to the program and its children, and sends SIGKILL
 //     after the grace period ([Exec.Grace]).
 //   - A stop signal kills the program while the pod is shutting down. Run returns an error that
 //     wraps [core.ErrInterrupted].
-//   - The pod dies. On Linux, the program's process group is then killed.
+//   - The pod dies. Except on Windows, a watchdog process then kills the program and its children.
 func (e *Exec) Run(ctx context.Context, run core.Run) error {
 	if err := checkSecretFields(NameExec, &run); err != nil {
 		return err
@@ -155,7 +155,7 @@ func (e *Exec) runProgram(ctx context.Context, run core.Run, p *ExecPayload, sec
 	}
 	out := &tailWriter{to: run.Output()}
 	clean := newRedactor(out, secrets)
-	err = runGroup(ctx, cmd, clean, e.grace())
+	err = runSession(ctx, cmd, clean, e.grace())
 	_ = clean.Close() // writes to a run's output never fail
 	switch {
 	case err == nil:

@@ -143,7 +143,7 @@ func rules() []rule {
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}, tests: []string{"internal/base/requestkey"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
-		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", "internal/strictjson", jobsyntax, secretref, termtext, textfile}, external: []string{otel}, tests: []string{"belfrytest"}},
+		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", "internal/strictjson", jobsyntax, secretref, termtext, textfile}, external: []string{otel, "golang.org/x/sys"}, tests: []string{"belfrytest"}},
 		{
 			dir: "cli/internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},

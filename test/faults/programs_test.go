@@ -80,10 +80,10 @@ func testStoppedTogether(t *testing.T, bin string) {
 	first := proctest.StartPod(t, bin, "first", "--backend", r.URL(""))
 	text := `echo $$ > "$1/$BELFRY_JOB"; [ $BELFRY_ATTEMPT = 2 ] || exec sleep 600`
 	job := core.Job{Schedule: core.At(time.Now().Add(time.Second).Truncate(time.Millisecond)), Handler: "exec", Payload: core.JSON(map[string]any{"argv": []string{text, dir}, "shell": true})}
-	job.Retry.Max = 1 // retries apply only to failures, not to interrupted runs
+	job.Retry.Max = 1 // an explicit recovery policy takes precedence over the retries
 	rerun, abandon := job, job
 	rerun.ID, rerun.Recover = "rerun", core.RecoverRerun
-	abandon.ID = "abandon"
+	abandon.ID, abandon.Recover = "abandon", core.RecoverAbandon
 	if err := c.Put(t.Context(), rerun, abandon); err != nil {
 		t.Fatal(err)
 	}

@@ -13,44 +13,37 @@ import (
 // errStopped reports that a program was stopped because its run's context ended.
 var errStopped = errors.New("stopped")
 
-// runGroup runs cmd as the leader of a new process group, so that the program and its children can
-// be stopped together when ctx is done. It copies the group's output to out.
+// runSession runs cmd as the leader of a new Unix session, so that the program and its children can
+// be stopped together when ctx is done. A process group would not be enough, because commands such as
+// timeout create their own. It copies the session's output to out.
 //
 // A program may leave behind children that keep its output pipe open. These children do not affect
-// the result. runGroup waits for them for at most grace plus one second, counted from the program's
+// the result. runSession waits for them for at most grace plus one second, counted from the program's
 // exit or from the end of ctx, whichever is earlier.
 //
-// The group is also killed if this process dies during the run. Otherwise the program would run
+// The session is also killed if this process dies during the run. Otherwise the program would run
 // beside its own rerun, beside the job's next run, or beyond the limit of its concurrency group.
-func runGroup(ctx context.Context, cmd *exec.Cmd, out io.Writer, grace time.Duration) error {
-	ownGroup(cmd)
-	tie, err := newTether(cmd)
-	if err != nil {
-		return tetherError(err)
+func runSession(ctx context.Context, cmd *exec.Cmd, out io.Writer, grace time.Duration) error {
+	ownSession(cmd)
+	defer killWithPod(cmd)()
+	if err := prepareWatchdog(); err != nil {
+		return err
 	}
-	defer tie.release()
 
 	pipe, err := start(cmd, out)
 	if err != nil {
 		return explainStart(cmd, err)
 	}
-	if err := tie.attach(cmd.Process); err != nil {
-		killGroup(cmd.Process)
-		return errors.Join(tetherError(err), waitGroup(ctx, cmd, pipe, out, grace))
-	}
-	return waitGroup(ctx, cmd, pipe, out, grace)
+	defer watch(cmd.Process.Pid)()
+	return waitSession(ctx, cmd, pipe, out, grace)
 }
 
-func tetherError(err error) error {
-	return fmt.Errorf("cannot set up the safeguard that kills the program if the pod dies: %w; check the pod's open-file limit and sandbox settings", err)
-}
-
-// waitGroup waits for a started program and its output, and stops its group when ctx ends.
-func waitGroup(ctx context.Context, cmd *exec.Cmd, pipe *outputPipe, out io.Writer, grace time.Duration) error {
+// waitSession waits for a started program and its output, and stops its session when ctx ends.
+func waitSession(ctx context.Context, cmd *exec.Cmd, pipe *outputPipe, out io.Writer, grace time.Duration) error {
 	over, ended, asked := make(chan struct{}), make(chan struct{}), make(chan time.Time, 1)
 	go func() {
 		defer close(ended)
-		endGroup(ctx, cmd.Process, grace, asked, over)
+		endSession(ctx, cmd.Process, grace, asked, over)
 	}()
 	err := cmd.Wait()
 	stopped, since := ctx.Err() != nil, time.Now()
@@ -77,24 +70,24 @@ func waitGroup(ctx context.Context, cmd *exec.Cmd, pipe *outputPipe, out io.Writ
 	return explainExit(cmd, err)
 }
 
-// endGroup stops the process group led by p when ctx is done. It sends the current time on asked
-// and signals the group to stop. It kills the remaining processes when over is closed or grace has
-// elapsed. If over is closed before ctx is done, endGroup does nothing.
-func endGroup(ctx context.Context, p *os.Process, grace time.Duration, asked chan<- time.Time, over <-chan struct{}) {
+// endSession stops the session led by p when ctx is done. It sends the current time on asked
+// and signals the session to stop. It kills the remaining processes when over is closed or grace has
+// elapsed. If over is closed before ctx is done, endSession does nothing.
+func endSession(ctx context.Context, p *os.Process, grace time.Duration, asked chan<- time.Time, over <-chan struct{}) {
 	select {
 	case <-over:
 		return
 	case <-ctx.Done():
 	}
 	asked <- time.Now()
-	stopGroup(p)
+	stopSession(p)
 	kill := time.NewTimer(grace)
 	defer kill.Stop()
 	select {
 	case <-over:
 	case <-kill.C:
 	}
-	killGroup(p)
+	killSession(p)
 }
 
 // An outputPipe carries the output of a program and its children.

@@ -38,9 +38,9 @@ func TestChildrenLeftBehind(t *testing.T) {
 		cmd, child := leave(t, code)
 		var out bytes.Buffer
 		ended := make(chan error, 1)
-		go func() { ended <- runGroup(t.Context(), cmd, &out, 50*time.Millisecond) }()
+		go func() { ended <- runSession(t.Context(), cmd, &out, 50*time.Millisecond) }()
 		pid := child()
-		err := waitfor.Value(t, "runGroup returns", ended)
+		err := waitfor.Value(t, "runSession returns", ended)
 		if (err == nil) != (code == "0") {
 			t.Errorf("exit code %s: got %v", code, err)
 		}
@@ -64,10 +64,10 @@ func TestChildrenLeftBehindAreStopped(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- runGroup(ctx, cmd, new(bytes.Buffer), time.Hour) }()
+	go func() { ended <- runSession(ctx, cmd, new(bytes.Buffer), time.Hour) }()
 	pid := child()
 	cancel()
-	_ = waitfor.Value(t, "runGroup returns", ended) // the program may exit before or after the cancellation
+	_ = waitfor.Value(t, "runSession returns", ended) // the program may exit before or after the cancellation
 	waitfor.Condition(t, "the child has exited", func() bool { return gone(pid) })
 }
 
