@@ -24,7 +24,7 @@ type GroupStatus struct {
 	// [Job.GroupRate].
 	Starts int `json:"starts,omitempty"`
 
-	// Rate is the rate limit that applies to the members without their own, if there is one.
+	// Rate is the lowest rate limit among the group's recent runs, which applies to all members.
 	Rate Rate `json:"rate,omitzero"`
 
 	Overrides []Override `json:"overrides,omitempty"` // see [Maintenance.Overrides]

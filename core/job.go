@@ -59,8 +59,8 @@ type Job struct {
 	// any time window, including retries. Runs over the limit wait. If GroupRate is set, the
 	// default of GroupLimit is 200.
 	//
-	// Every start in the group counts. A job or task without GroupRate gets the rate that the group
-	// has used most recently. Pods that run belfry 0.2.0 or earlier do not run these jobs.
+	// The lowest rate among the group's recent runs applies to all of its jobs and tasks, including
+	// those without GroupRate. Pods that run belfry 0.2.0 or earlier do not run these jobs.
 	GroupRate Rate `json:"group_rate,omitzero"`
 
 	// OnSuccess, OnFailure and OnEnd list the downstream jobs to trigger when a run of this job

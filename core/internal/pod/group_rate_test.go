@@ -102,6 +102,58 @@ func TestGroupRateCoversTasksWithoutOne(t *testing.T) {
 	}
 }
 
+func TestLowestGroupRateApplies(t *testing.T) {
+	low, high := core.Rate{Starts: 2, Per: time.Minute}, core.Rate{Starts: 3, Per: 10 * time.Second}
+	clustertest.WithPods(t, 3, new(clustertest.Gauge).During(300*time.Millisecond), func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueMany(2, core.Task{Group: "crm", GroupRate: low})
+		time.Sleep(5 * time.Second)
+		c.EnqueueMany(30, core.Task{Group: "crm", GroupRate: high})
+		time.Sleep(110 * time.Second)
+		if n := len(c.Ran("")); n != 4 {
+			t.Errorf("%d tasks started in two periods of the lower rate, want 4", n)
+		}
+		checkRate(c, low)
+
+		time.Sleep(3 * time.Minute)
+		if n := len(c.Ran("")); n != 32 {
+			t.Errorf("only %d of 32 tasks ran, although no task has the lower rate any more", n)
+		}
+		checkRate(c, high)
+	})
+}
+
+// A lower rate with a larger burst must not lift a task's own rate.
+func TestOwnRateHoldsBesideALowerOne(t *testing.T) {
+	own := core.Rate{Starts: 2, Per: 10 * time.Second}
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueMany(1, core.Task{Group: "crm", GroupRate: core.Rate{Starts: 10, Per: time.Hour}})
+		time.Sleep(5 * time.Second)
+		c.EnqueueMany(30, core.Task{Group: "crm", GroupRate: own})
+		time.Sleep(5 * time.Minute)
+		if n := len(c.Ran("")); n != 10 {
+			t.Errorf("%d tasks started, want 10", n)
+		}
+		checkRate(c, own)
+	})
+}
+
+func TestGroupRateOutlastsAHold(t *testing.T) {
+	rate := core.Rate{Starts: 2, Per: time.Minute}
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.EnqueueMany(2, core.Task{Group: "crm", GroupRate: rate})
+		time.Sleep(5 * time.Second)
+		if err := c.Client().Hold(t.Context(), core.Hold{Reason: "upgrade", Until: time.Now().Add(20 * time.Minute)}); err != nil {
+			t.Fatal(err)
+		}
+		c.EnqueueMany(6, core.Task{Group: "crm"})
+		time.Sleep(25 * time.Minute)
+		if n := len(c.Ran("")); n != 8 {
+			t.Errorf("%d of 8 tasks ran", n)
+		}
+		checkRate(c, rate)
+	})
+}
+
 func TestGroupRateEndsWhenItsJobDropsIt(t *testing.T) {
 	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
 		job := core.Job{ID: "sync", Handler: "work", Schedule: core.Every(10 * time.Second), Group: "crm", GroupRate: core.Rate{Starts: 1, Per: time.Hour}}

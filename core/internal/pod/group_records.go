@@ -59,12 +59,18 @@ func (g *groupRecords) list(ctx context.Context, read storeio.ReadFunc[storetype
 			case err != nil: // left to a pod that can read it
 			case group.Member(g.member).Pod != "":
 				g.found(strings.TrimPrefix(page[i].Key, keyspace.GroupPrefix))
+			case !group.Shared.Rate.IsZero() && g.anyHold(): // the rate may apply to runs that are on hold
 			case group.Idle(g.client.Clock.StoreTime(), g.status.Liveness):
 				unused = append(unused, page[i])
 			}
 		}
 		idle(unused)
 	}
+}
+
+func (g *groupRecords) anyHold() bool {
+	maintenance := g.status.filter.Maintenance()
+	return maintenance != nil && len(maintenance.Holds) > 0
 }
 
 // findRestored reports the entries of this pod after the store may have lost commits. A rollback can

@@ -61,8 +61,8 @@ func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int
 	for i := range requests {
 		request := &requests[i]
 		if !request.RateOverridden {
-			rate := next.Shared.Apply(request.Limits, request.Due).Rate
-			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(rate.Per))
+			shared := next.Shared.of(&request.Limits, request.Due, now)
+			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(max(request.Rate.Per, shared.Per)))
 			continue
 		}
 		next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.OwnWindow))

@@ -145,7 +145,7 @@ func (group *State) settle(me *Member, requests []Request, now clock.Micros, ali
 // limit, the limit of every job that holds a slot, and the limit of every run that has waited
 // longer. The last condition prevents starvation of jobs with a lower limit.
 //
-// A request must also fit into its own rate, or else into the shared rate. A slot counts towards the rate from the
+// A request must also fit into its own rate and into the shared rate. A slot counts towards them from the
 // moment it is granted. It is logged as a start only when its pod reports that the handler has
 // started or never will, so a delay between the grant and the start cannot break the limit.
 func (group *State) Grant(me Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (next State, granted []string) {
@@ -156,7 +156,7 @@ func (group *State) Grant(me Member, requests []Request, now clock.Micros, alive
 	me.Waits = nil
 	me.WaitLimit = 0
 	for _, request := range requests {
-		request.Limits = next.Shared.Apply(request.Limits, request.Due)
+		request.Limits = next.Apply(request.Limits, request.Due, now)
 		before, limit := next.waitersBefore(request.Since, me.Pod)
 		slotFree := !request.Hold && used.taken+before < min(request.Limit, limit, used.limit)
 		if len(me.Waits) == 0 && slotFree && next.LogOf(&request.Limits).admits(request.Rate, now, used.pending+before) {

@@ -117,7 +117,7 @@ func (t *Table) useSpare(g *group, slot *Request) *Request {
 	}
 
 	first := g.requests[0]
-	if g.state.Shared.Apply(first.limits, first.Due) != slot.limits {
+	if g.state.Apply(first.limits, first.Due, t.now.Store) != slot.limits {
 		return nil
 	}
 	mayPass := first.Passes && slot.took < shortRun && t.now.Mono < g.nextYield && lane.SameSlotPriority(first.Since, rival)

@@ -225,7 +225,7 @@ func (t *Table) handleGroupWrite(w *Write) {
 	for _, r := range w.asked {
 		if slices.Contains(w.granted, r.Job) {
 			i := slices.IndexFunc(w.requests, func(sent semaphore.Request) bool { return sent.Job == r.Job })
-			t.addSlot(r, w.requests[i].Limits, w.effectiveLimits(i).Rate)
+			t.addSlot(r, w.requests[i].Limits, w.effectiveLimits(i, t.now.Store).Rate)
 		} else if r.stage == pending && r.sent && !r.refused {
 			r.refused = true
 			r.since = t.now.Mono
@@ -235,8 +235,8 @@ func (t *Table) handleGroupWrite(w *Write) {
 }
 
 // effectiveLimits returns the limits that the record has applied to a request of the write.
-func (w *Write) effectiveLimits(i int) semaphore.Limits {
-	return w.stored.Shared.Apply(w.requests[i].Limits, w.requests[i].Due)
+func (w *Write) effectiveLimits(i int, now clock.Micros) semaphore.Limits {
+	return w.stored.Apply(w.requests[i].Limits, w.requests[i].Due, now)
 }
 
 // addSlot adds a slot that was requested with the given limits, and granted under the given rate. The
@@ -261,8 +261,8 @@ func (w *Write) nextPoll(now clock.Reading) time.Duration {
 	if len(w.granted) == len(w.requests) {
 		return poll
 	}
-	limits := w.effectiveLimits(len(w.granted)) // requests are granted in order
-	if limits.Hold {                            // the end of the hold renews the requests
+	limits := w.effectiveLimits(len(w.granted), now.Store) // requests are granted in order
+	if limits.Hold {                                       // the end of the hold renews the requests
 		return now.Mono + maxRateSleep
 	}
 	at := w.stored.LogOf(&limits).RetryAt(limits.Rate, now.Store)

@@ -181,7 +181,7 @@ var table = []Section{
 		},
 		{
 			Name: "group_rate", Of: Jobs | Tasks, Label: "Group rate limit", Example: `"100/1m"`, Needs: "parking", RunWith: Copied,
-			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. It also applies to the members of the group that set no rate.",
+			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. The lowest rate among the group's recent runs applies to all of its jobs and tasks.",
 			Default: "no limit",
 		},
 		{
