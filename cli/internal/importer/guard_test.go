@@ -26,6 +26,7 @@ func TestGuardedServiceIsLeftOut(t *testing.T) {
 		{name: "drop-in.units", text: serviceWith("ExecStart=true\n\n# /x/a-b.service.d/a.conf\n[Unit]\nConditionACPower=true"), has: noJobs},
 		{name: "no-main-file.units", text: "# /x/a.timer\n[Timer]\nOnCalendar=daily\n\n# /x/a.service.d/a.conf\n[Service]\nExecStart=true", has: noJobs + "only drop-ins"},
 		{name: "reset.units", text: serviceWith("ExecStart=true\nExecCondition=false\nExecCondition="), has: "id: a-b", lacks: "left out"},
+		{name: "own-service.units", text: "# /x/a.timer\n[Unit]\nRequires=a.service\n[Timer]\nOnCalendar=daily\n\n# /x/a.service\n[Service]\nExecStart=true", has: "id: a", lacks: "left out"},
 		{name: "network.units", text: serviceWith("ExecStart=true\n[Unit]\nRequires=network-online.target"), has: "id: a-b", lacks: "left out"},
 	}...))
 }
@@ -51,6 +52,10 @@ func TestRelativePathNeedsADirectory(t *testing.T) {
 		{name: "argument.crontab", text: "@daily /bin/rm -r ../cache", has: noJobs},
 		{name: "home.crontab", text: "HOME=/home/a\n@daily find . -delete", has: "dir: /home/a", lacks: "left out"},
 		{name: "cd.crontab", text: "@daily cd /srv && ./clean", has: "id: clean", lacks: "left out"},
+		{name: "late-cd.crontab", text: "@daily find . -delete; cd /srv", has: noJobs},
+		{name: "relative-cd.crontab", text: "@daily cd cache; rm -r *", has: noJobs},
+		{name: "named-cd.crontab", text: "@daily ./ci-cd.sh", has: noJobs},
+		{name: "nested-cd.crontab", text: "@daily cd /srv && cd app && ./clean", has: "handler: exec", lacks: "left out"},
 		{name: "source.crontab", text: "@daily . /etc/profile; /opt/clean", has: "handler: exec", lacks: "left out"},
 		{name: "dot.units", text: serviceWith("ExecStart=find . -delete"), has: noJobs + "|WorkingDirectory"},
 		{name: "home.units", text: serviceWith("ExecStart=clean\nWorkingDirectory=~"), has: noJobs},

@@ -63,15 +63,19 @@ func (e *Entry) leaveOut(format string, args ...any) {
 }
 
 var (
-	// relativePath matches a relative program such as bin/clean, and the arguments ".", "./x" and "../x".
-	relativePath = regexp.MustCompile(`^[\w.-]+/\S*|(?:^|[\s=>])\.\.?/\S*|\w\s+\.\.?(?:\s|$)`)
-	changesDir   = regexp.MustCompile(`\b(?:cd|pushd)\b|\s(?:-C|--chdir|--directory)[\s=]`)
+	// relativePath matches a relative program such as bin/clean, the arguments ".", "./x" and "../x", and "cd x".
+	relativePath = regexp.MustCompile(`^[\w.-]+/|(?:^|[\s=>])\.\.?/|\w\s+\.\.?(?:\s|$)|(?:^|[\s;&|(])cd\s+\w`)
+	// setsDir matches a change to a directory that does not depend on the current one.
+	setsDir = regexp.MustCompile(`(?:^|[\s;&|("'])(?:(?:cd|pushd|-C|--chdir|--directory)[\s=]+["']?[/~$]|cd\s*[;&])`)
 )
 
 // requireDir leaves the entry out if dir is empty and the command line evidently depends on its
 // working directory, because the command would act on the pod's directory instead.
 func (e *Entry) requireDir(dir, line, remedy string) {
-	if dir == "" && relativePath.MatchString(line) && !changesDir.MatchString(line) {
+	if change := setsDir.FindStringIndex(line); change != nil {
+		line = line[:change[0]]
+	}
+	if dir == "" && relativePath.MatchString(line) {
 		e.leaveOut("the command has a relative path, but the input does not specify its working directory; %s", remedy)
 	}
 }

@@ -25,7 +25,8 @@ func (u *unit) checkGuards(e *Entry) {
 	for _, key := range slices.Sorted(maps.Keys(u.values)) {
 		_, name, _ := strings.Cut(key, ".")
 		for _, value := range u.values[key] {
-			if guardDirective.MatchString(key) && !bootTargets.MatchString(value) {
+			ownService := name == "Requires" && value == u.service() // a common line in timers, which guards nothing
+			if guardDirective.MatchString(key) && !bootTargets.MatchString(value) && !ownService {
 				guards = append(guards, name+"="+value)
 			}
 		}
