@@ -126,6 +126,7 @@ type Job struct {
 	// program from overwriting a newer definition during a deployment.
 	//
 	// If Revision is 0, Put always applies the definition and keeps the stored revision number.
+	// [Scheduler.Sync] treats every revision as 0.
 	Revision uint64 `json:"revision,omitempty"`
 
 	// Keep is the number of outcomes to retain in the job's history. The maximum is 200, and -1

@@ -70,6 +70,8 @@ type SyncResult struct {
 //   - Sync is called before Run, and all pods that declared the set have stopped.
 //   - The Scheduler whose declaration is in effect passes the older declaration to Sync.
 //
+// This order alone decides which definition applies, so Sync ignores [Job.Revision].
+//
 // While Run is in progress, the pod finishes an interrupted Sync in the background. The pod also
 // applies its declaration again if the store is emptied or rolled back.
 //
@@ -77,6 +79,8 @@ type SyncResult struct {
 // invalid job. It does the same if the store rejects a job, because the job's calendar does not exist
 // or the job belongs to another set or job file. If a job is rejected only after that check, Sync
 // stores the other jobs, removes no job, and returns both a result and an error.
+//
+// Sync adopts a job that has no source, such as one that [Scheduler.Put] has stored or overwritten.
 //
 // One-off jobs are treated as in [Scheduler.PutAll]. Sync never removes a task (see [Job.IsTask]).
 //
@@ -145,6 +149,9 @@ func (s *Scheduler) newDeclaration(name string, jobs []Job, opts *SyncOptions) (
 
 	text, err := format.Marshal([]any{s.opts.Version, o.KeepRemoved, d.jobs, o.Paused, o.Progress, o.Calendars})
 	d.hash = records.ShortHash(text)
+	for i := range d.jobs {
+		d.jobs[i].Revision = 0 // a lower revision would block a rollback; the hash must match that of 0.6.0
+	}
 	return d, err
 }
 

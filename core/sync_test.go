@@ -444,3 +444,18 @@ func TestSyncWarnsWhenItDeletesAPausedJob(t *testing.T) {
 		}
 	})
 }
+
+func TestSyncRollsBackToALowerRevision(t *testing.T) {
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		c.Put(core.Job{ID: "job", Schedule: core.Manual(), Revision: 3})
+		s := newSyncer(c, c.Store.Connect())
+		for _, version := range []int{1, 2, 1} {
+			job := core.Job{ID: "job", Schedule: core.Manual(), Priority: version, Revision: uint64(version)}
+			_, err := s.Sync(t.Context(), "app", []core.Job{job}, nil)
+			c.Must(err)
+			if got := c.Job("job").Priority; got != version {
+				t.Errorf("version %d is stored, want %d", got, version)
+			}
+		}
+	})
+}

@@ -153,7 +153,7 @@ func (plan *podPlan) logSync(file *jobsync.File, o *core.SyncOptions, r *core.Sy
 
 // logChanges logs the jobs that were rejected or changed, followed by the totals.
 func (plan *podPlan) logChanges(file *jobsync.File, results []core.PutResult) {
-	const maxLogged = 20 // maximum number of jobs to log individually, per kind of change
+	const maxLogged = 20 // maximum number of jobs to log individually
 	log := plan.options.Logger
 	count := map[jobfile.ChangeKind]int{}
 	var paused []string
@@ -168,11 +168,8 @@ func (plan *podPlan) logChanges(file *jobsync.File, results []core.PutResult) {
 		if r.StaysPaused {
 			paused = append(paused, ch.ID)
 		}
-		switch {
-		case ch.Kind == jobfile.Update && count[ch.Kind] <= maxLogged:
+		if ch.Kind == jobfile.Update && count[ch.Kind] <= maxLogged {
 			log.Info("job updated from the jobs file", slog.String("job", ch.ID), slog.String("fields", strings.Join(ch.Fields, ", ")))
-		case ch.Kind == jobfile.Older && count[ch.Kind] <= maxLogged:
-			log.Warn("job not updated: its revision in the jobs file is lower than the stored revision", slog.String("job", ch.ID))
 		}
 	}
 	if len(paused) > 0 {

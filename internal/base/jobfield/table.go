@@ -316,7 +316,7 @@ var table = []Section{
 			Name: "revision", Of: Jobs, Label: "Revision", Example: `12345678901234567890`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "The definition's revision {number}. A definition is ignored if its revision is lower than the stored revision, but revision 0 is never ignored.",
 			Default: "0",
-			Details: "If your program stores its jobs with `Put` at startup, raise the revision with each change, so that an old build cannot overwrite the job. Leave it unset with `Sync` and `--jobs-file`, which [guard against old builds themselves](../guides/library.md#rolling-deploys).",
+			Details: "If your program stores its jobs with `Put` at startup, raise the revision with each change, so that an old build cannot overwrite the job. `Sync` and `--jobs-file` ignore the field, because they [guard against old builds themselves](../guides/library.md#rolling-deploys).",
 		},
 	}},
 }
