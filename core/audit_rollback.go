@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
 // Rollback restores an earlier definition of a job from the audit log, and returns that definition.
@@ -59,7 +60,7 @@ func (s *Scheduler) Rollback(ctx context.Context, id, entry string) (Job, error)
 		if err := s.request(ctx, req); err != nil || latest.Source == "" {
 			return job, err
 		}
-		set := storeio.Update{Keys: []string{records.SyncKey(latest.Source)}, Guard: storeio.Unguarded, Change: records.MarkPartial}
+		set := storeio.Update{Keys: []string{records.SyncKey(jobsource.File(latest.Source))}, Guard: storeio.Unguarded, Change: records.MarkPartial}
 		if err := s.client.Persistent().Update(ctx, set); err != nil {
 			return job, fmt.Errorf("job %q was rolled back, but its set could not be updated: %v", id, err) //nolint:errorlint // the caller must not retry the rollback
 		}

@@ -32,11 +32,12 @@ func (req *request) hasOtherOwner() bool {
 		return false
 	}
 	owner := req.spec.Source
-	return jobsource.IsOwner(owner) && !jobsource.Same(owner, req.options.Source) && !slices.Contains(req.options.TakeFrom, owner)
+	return jobsource.IsOwner(owner) && jobsource.File(owner) != jobsource.File(req.options.Source) &&
+		!slices.Contains(req.options.TakeFrom, owner)
 }
 
 func ownedError(owner string) error {
-	file, _ := jobsource.Split(owner)
+	file := jobsource.File(owner)
 	if jobsource.IsName(owner) {
 		return &FieldError{
 			Field:   "id",

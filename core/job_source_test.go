@@ -11,7 +11,7 @@ import (
 
 func TestPutAllRespectsTheOwner(t *testing.T) {
 	t.Parallel()
-	tagged := jobsource.Join("shop", jobsource.NewDirectory("jobs", nil))
+	tagged := jobsource.Join("shop", "/srv/jobs/shop.yaml#")
 	for _, c := range []struct {
 		name, owner, source       string
 		changed, paused, released bool
@@ -62,5 +62,31 @@ func TestPutAllRespectsTheOwner(t *testing.T) {
 				t.Errorf("the job has the source %q, the priority %d and the pause %v", stored.Source.Name, stored.Priority, stored.Paused)
 			}
 		})
+	}
+}
+
+func TestAnOriginIsNoPartOfTheSourceName(t *testing.T) {
+	t.Parallel()
+	s, job := client(t), every("backup", time.Hour)
+	ctx := core.WithActor(t.Context(), "ci")
+	for _, origin := range []string{"/build/1/shop.yaml#", "/build/2/shop.yaml#"} {
+		for r, err := range s.PutAll(ctx, []core.Job{job}, core.PutOptions{Source: jobsource.Join("shop", origin)}) {
+			if err := errors.Join(err, r.Err); err != nil {
+				t.Fatal(err)
+			}
+		}
+		stored, err := s.Job(ctx, job.ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if *stored.Source != (core.Source{Name: "shop", Origin: origin}) || len(stored.Acts) != 1 {
+			t.Errorf("the job has the source %+v and the audit entries %+v", stored.Source, stored.Acts)
+		}
+	}
+	if n, err := s.Prune(ctx, jobsource.Join("shop", "/other/shop.yaml#"), []string{job.ID}); n != 0 || err != nil {
+		t.Errorf("another origin has pruned %d jobs: %v", n, err)
+	}
+	if n, err := s.Prune(ctx, "shop", []string{job.ID}); n != 1 || err != nil {
+		t.Errorf("the name has pruned %d jobs: %v", n, err)
 	}
 }

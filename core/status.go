@@ -196,6 +196,9 @@ func (s *JobStatus) UnmarshalJSON(b []byte) error {
 type Source struct {
 	Name string    `json:"name"`
 	Left time.Time `json:"left,omitzero"` // when the job was found to be missing from the file; the job keeps running
+
+	// Origin records where belfry job import last read the file. Its format is not stable.
+	Origin string `json:"origin,omitempty"`
 }
 
 // A DownstreamBacklog describes the triggers that a job has yet to deliver to its downstream jobs.

@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
 // maxBehind limits how many overdue fire times of a cron schedule are counted for a JobStatus. It
@@ -18,7 +19,8 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	status := JobStatus{Job: publicJob(&spec.Job), Version: version, Counts: countsOf(state.Counts, len(state.Runs))}
 	status.Defined = clock.Micros(spec.Rev).Time() //nolint:gosec // revision numbers are timestamps
 	if spec.Source != "" {
-		status.Source = &Source{Name: spec.Source, Left: spec.RemovedAt.Time()}
+		name, origin := jobsource.Split(spec.Source)
+		status.Source = &Source{Name: name, Left: spec.RemovedAt.Time(), Origin: origin}
 	}
 	if spec.Problem != nil {
 		status.Problem = spec.Problem.Error()

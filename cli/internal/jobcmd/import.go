@@ -36,7 +36,7 @@ required job that lacks an on_success link to the job that requires it.
 A dry run needs only a viewer's token. To validate files without a backend, use belfry job check.
 
 The output lists the stored jobs that have been removed from these files, or whose file has been
-deleted from the directory. --prune deletes those jobs and no others.
+deleted from the directory. --prune deletes those jobs, except any that may be someone else's.
 
   belfry job import jobs.yaml --dry-run
   belfry job import billing.yaml reports.yaml
@@ -104,7 +104,8 @@ func (im *jobImport) run(ctx context.Context, s client.Client) error {
 	if err := im.preview(ctx, s); err != nil {
 		return err
 	}
-	if err := im.confirmPrune(ctx, removals); err != nil {
+	pruned := im.pruned(removals)
+	if err := im.confirmPrune(ctx, pruned); err != nil {
 		return err
 	}
 	if !im.dry {
@@ -121,10 +122,6 @@ func (im *jobImport) run(ctx context.Context, s client.Client) error {
 		if err := im.remove(ctx, s, removal); err != nil {
 			return err
 		}
-	}
-	var pruned jobsync.Removals
-	if im.prune {
-		pruned = removals
 	}
 	im.found, err = im.batch.CheckJoins(ctx, pruned)
 	return err

@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/jobsync"
@@ -12,11 +13,13 @@ import (
 	"github.com/belfry-io/belfry/jobfile"
 )
 
+// pruned returns the removals whose jobs --prune deletes.
+func (im *jobImport) pruned(removals jobsync.Removals) jobsync.Removals {
+	return slices.DeleteFunc(slices.Clone(removals), func(r *jobsync.Removal) bool { return !im.prune || r.Uncertain })
+}
+
 // confirmPrune warns about the paused jobs that --prune will delete, and asks for confirmation.
 func (im *jobImport) confirmPrune(ctx context.Context, removals jobsync.Removals) error {
-	if !im.prune {
-		return nil
-	}
 	var first []string
 	total := 0
 	for _, r := range removals {
@@ -34,16 +37,19 @@ func (im *jobImport) confirmPrune(ctx context.Context, removals jobsync.Removals
 	return im.env.Confirm(ctx, question, "preview with --dry-run, then add --yes")
 }
 
-// remove reports the jobs that were removed from a file. Unless this is a dry run, it deletes them
-// with --prune and marks them as removed otherwise.
+// remove reports the jobs that were removed from a file. Unless this is a dry run or their owner is
+// uncertain, it deletes them with --prune and marks them as removed otherwise.
 func (im *jobImport) remove(ctx context.Context, s client.Client, removal *jobsync.Removal) error {
 	kind, note := jobfile.OnlyThere, "removed from the file but still scheduled; delete it with --prune or belfry job delete"
-	if im.prune {
+	switch {
+	case removal.Uncertain:
+		note = "still scheduled, because its file " + removal.File() + " may be someone else's; if it is yours, use belfry job delete"
+	case im.prune:
 		kind, note = jobfile.Delete, "removed from the file"
 	}
 	for ids, err := range removal.IDs.Pages(core.MaxBatch) {
 		switch {
-		case err != nil, im.dry:
+		case err != nil, im.dry, removal.Uncertain:
 		case im.prune:
 			if _, err := s.Prune(ctx, removal.Source, ids); err != nil {
 				return fmt.Errorf("%w; the jobs are stored, but not all removed jobs were deleted; run the command again to finish", err)

@@ -17,7 +17,10 @@ type Batch struct {
 
 	calendars []core.Calendar // from all files
 	files     []*stream
-	takeFrom  []string // stored sources that have lost a job to another file of the batch
+
+	// Set by Scan.
+	takeFrom  []string            // stored sources that may lose a job to another file of the batch
+	uncertain map[string]*Removal // those of takeFrom that are uncertain
 
 	links      *joblinks.Checker // set by put
 	notApplied map[string]bool   // jobs that put has rejected, or ignored because of their revision
@@ -40,19 +43,16 @@ func Open(ctx context.Context, env *cmdutil.Env, args []string) (*Batch, error) 
 
 // open adds the readable files to the batch, and returns the errors of all others.
 func (b *Batch) open(ctx context.Context, env *cmdutil.Env, args []string) error {
-	var errs []error
-	for _, arg := range args {
-		inputs, err := inputsOf(arg)
-		errs = append(errs, err)
-		for _, in := range inputs {
-			f, err := openStream(ctx, env, in)
-			if err != nil {
-				errs = append(errs, err)
-				continue
-			}
-			b.files = append(b.files, f)
-			b.Len += f.Len
+	inputs, err := inputsOf(args)
+	errs := []error{err}
+	for _, in := range inputs {
+		f, err := openStream(ctx, env, in)
+		if err != nil {
+			errs = append(errs, err)
+			continue
 		}
+		b.files = append(b.files, f)
+		b.Len += f.Len
 	}
 	return errors.Join(errs...)
 }

@@ -57,14 +57,10 @@ func openFile(name string) (*os.File, error) {
 	return f, nil
 }
 
-// sourceOf returns the source of the file at path, whose name field has the given value. A pipe,
-// such as /dev/fd/63, has none, because its path does not identify its content.
+// sourceOf returns the source of the file at path, whose name field has the given value.
 func sourceOf(name, path string) (string, error) {
-	if name != "" || path == "-" {
+	if name != "" || isPipe(path) {
 		return name, nil
-	}
-	if info, err := os.Stat(path); path == "/dev/stdin" || err == nil && !info.Mode().IsRegular() {
-		return "", nil
 	}
 	source, err := filepath.Abs(path)
 	if err != nil {
@@ -88,7 +84,7 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 		now := time.Now()
 		ch.Note = jobtext.DescribeSchedule(r.Job, r.Job.Schedule.For(r.Job.ID).Next(now), now)
 	}
-	if owner, _ := jobsource.Split(r.OldSource); err == nil && jobsource.IsOwner(owner) && owner != f.Source {
+	if owner := jobsource.File(r.OldSource); err == nil && jobsource.IsOwner(owner) && owner != f.Source {
 		ch.Note = strings.TrimPrefix(ch.Note+"; came from "+owner, "; ")
 	}
 	if r.StaysPaused {

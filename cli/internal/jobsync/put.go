@@ -31,7 +31,7 @@ func (b *Batch) put(ctx context.Context, s client.Client, o core.PutOptions, rep
 	b.notApplied = map[string]bool{}
 	o.Calendars, o.TakeFrom = b.calendars, b.takeFrom
 	for _, f := range b.files {
-		o.Source = jobsource.Join(f.source, f.tag)
+		o.Source = jobsource.Join(f.source, f.origin.String())
 		for page, err := range f.Pages() {
 			if err != nil {
 				return fmt.Errorf("read the jobs: %w", err)
@@ -61,8 +61,8 @@ func (b *Batch) putPage(ctx context.Context, s client.Client, f *stream, page *j
 			return err
 		}
 		cmdutil.LimitGarbage()
-		if o.DryRun && replacesManualJob(&r) {
-			r.Err = manualJobError(r.Job.ID)
+		if o.DryRun && r.Err == nil {
+			r.Err = b.checkOwner(&r)
 		}
 		ch, rejection := file.describe(&r, b.Len)
 		b.noteLinks(&r, ch.Kind)
@@ -94,14 +94,19 @@ func (b *Batch) validJobs(f *stream, jobs []core.Job, report Report) ([]core.Job
 	return valid, nil
 }
 
-// replacesManualJob reports whether the import would change a job that came from no file, or from
-// unnamed standard input. A file adopts such a job only if the definitions agree, as after an export.
-func replacesManualJob(r *core.PutResult) bool {
-	return r.Kind == core.PutChanged && r.OldSource == ""
-}
-
-func manualJobError(id string) error {
-	return cmdutil.Usagef("job %q: the stored job has another definition and came from no job file; "+
-		"choose another ID, delete the stored job, or first import the file with the definition from belfry job export "+
-		`(standard input needs a top-level "name" for that)`, id)
+// checkOwner rejects a job that the store lets a file replace, but that may be someone else's. A file
+// adopts a manually created job only if the definitions agree, as after an export. An uncertain source
+// counts as moved or renamed only if the batch has all of its jobs, unchanged.
+func (b *Batch) checkOwner(r *core.PutResult) error {
+	changed := r.Kind == core.PutChanged
+	switch owner := b.uncertain[r.OldSource]; {
+	case r.OldSource == "" && changed:
+		return cmdutil.Usagef("job %q: the stored job has another definition and came from no job file; "+
+			"choose another ID, delete the stored job, or first import the file with the definition from belfry job export "+
+			`(standard input needs a top-level "name" for that)`, r.Job.ID)
+	case owner != nil && (changed || owner.partial):
+		return cmdutil.Usagef("job %q: the job belongs to the job file %s; choose another ID, "+
+			"or, if you have moved or renamed that file, import it once with its jobs unchanged", r.Job.ID, owner.File())
+	}
+	return nil
 }

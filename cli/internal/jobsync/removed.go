@@ -1,9 +1,12 @@
 package jobsync
 
 import (
+	"cmp"
 	"context"
-	"maps"
+	"crypto/rand"
+	"path/filepath"
 	"slices"
+	"strconv"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
@@ -16,7 +19,22 @@ type Removal struct {
 	Source      string // as stored
 	IDs, Paused cmdutil.IDList
 
-	moved bool // another file of the batch defines one of the source's jobs
+	// Uncertain is true if the source may be a file of the batch, or may have been deleted from one of
+	// its directories, but could also be someone else's. Its jobs are reported and left alone.
+	Uncertain bool
+
+	file    string // the source without its origin
+	origin  origin
+	heirs   []*stream // the files that define the source's other jobs
+	partial bool      // no file defines one of the jobs that the source still declares
+}
+
+// File names the source in a message.
+func (r *Removal) File() string {
+	if !jobsource.IsName(r.file) || r.origin.location == "" {
+		return strconv.Quote(r.file)
+	}
+	return strconv.Quote(r.file) + " at " + r.origin.location
 }
 
 // Removals holds the results of [Batch.Scan]. The caller must call Close.
@@ -38,63 +56,80 @@ func (r *Removal) close() {
 // that were removed from the files, or whose file was deleted from a directory of the batch. It calls
 // progressed for every stored job.
 func (b *Batch) Scan(ctx context.Context, s client.JobReader, progressed func()) (Removals, error) {
-	candidates := map[string]*Removal{}
-	if err := b.scan(ctx, s, candidates, progressed); err != nil {
-		Removals(slices.Collect(maps.Values(candidates))).Close()
+	stored, err := b.scan(ctx, s, progressed)
+	if err != nil {
+		stored.Close()
 		return nil, err
 	}
-	sources := slices.Sorted(maps.Keys(candidates))
-	b.tagDirectories(sources)
+	b.identifyDirectories(stored)
+	moved := movedDirectories(stored)
 
 	var removals Removals
-	for _, source := range sources {
-		r := candidates[source]
-		if !b.owns(source) {
+	b.uncertain = map[string]*Removal{}
+	for _, r := range stored {
+		if r.Uncertain = !b.owns(r); r.Uncertain && !b.mayOwn(r) && !moved[r.origin.directoryID] {
 			r.close()
 			continue
 		}
-		if r.moved {
-			b.takeFrom = append(b.takeFrom, source)
-		}
 		removals = append(removals, r)
+		if len(r.heirs) > 0 {
+			b.takeFrom = append(b.takeFrom, r.Source)
+			if r.Uncertain {
+				b.uncertain[r.Source] = r
+			}
+		}
 	}
 	return removals, nil
 }
 
-// scan adds an entry to candidates for each stored source that may belong to the batch.
-func (b *Batch) scan(ctx context.Context, s client.JobReader, candidates map[string]*Removal, progressed func()) error {
+// scan returns the stored sources that may concern the batch, sorted by name.
+func (b *Batch) scan(ctx context.Context, s client.JobReader, progressed func()) (stored Removals, _ error) {
 	if len(b.files) == 1 && !b.Prunable() {
-		return nil
+		return nil, nil
 	}
+	hasDirectory := b.firstFile(func(f *stream) bool { return f.directory != nil }) != nil
+	bySource := map[string]*Removal{} // nil for a source that is of no concern
 	for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true}) {
 		if err != nil {
-			return err
+			return stored, err
 		}
 		progressed()
 		cmdutil.LimitGarbage()
 		if job.Source == nil {
 			continue
 		}
-		source := job.Source.Name
-		if candidates[source] == nil {
-			if !b.mayOwn(source) {
-				continue
+		source := jobsource.Join(job.Source.Name, job.Source.Origin)
+		r, seen := bySource[source]
+		if !seen {
+			r = &Removal{Source: source}
+			if r.file, r.origin = parseSource(source); b.mayOwn(r) || hasDirectory && r.origin.directoryID != "" {
+				stored = append(stored, r)
+			} else {
+				r = nil
 			}
-			candidates[source] = &Removal{Source: source}
+			bySource[source] = r
 		}
-		if err := candidates[source].add(&job, b.fileOf(job.ID)); err != nil {
-			return err
+		if r == nil {
+			continue
+		}
+		if err := r.add(&job, b.fileOf(job.ID)); err != nil {
+			return stored, err
 		}
 	}
-	return nil
+	slices.SortFunc(stored, func(a, b *Removal) int { return cmp.Compare(a.Source, b.Source) })
+	return stored, nil
 }
 
 // add records a stored job. f is the file that defines the job now, or nil.
 func (r *Removal) add(job *core.JobStatus, f *stream) error {
+	declared := job.Source.Left.IsZero()
 	if f != nil { // a hash collision keeps a job and never deletes one
-		r.moved = r.moved || !jobsource.Same(r.Source, f.source)
+		if declared && !slices.Contains(r.heirs, f) {
+			r.heirs = append(r.heirs, f)
+		}
 		return nil
 	}
+	r.partial = r.partial || declared
 	if job.Paused != nil {
 		if err := r.Paused.Add(job.ID); err != nil {
 			return err
@@ -103,50 +138,63 @@ func (r *Removal) add(job *core.JobStatus, f *stream) error {
 	return r.IDs.Add(job.ID)
 }
 
-// mayOwn is like owns, but it does not need the tags of the directories.
-func (b *Batch) mayOwn(source string) bool {
-	file, tag := jobsource.Split(source)
-	return b.firstFile(func(f *stream) bool { return f.source == file || f.directory != "" && f.place == tag.Place }) != nil
+// is reports whether a stored source is an earlier import of f.
+func (f *stream) is(r *Removal) bool {
+	return f.source == r.file && !otherRepositories(f.origin.location, r.origin.location)
 }
 
-// owns reports whether a stored source is a file of the batch, or was in one of its directories.
-func (b *Batch) owns(source string) bool {
-	file, tag := jobsource.Split(source)
-	return b.firstFile(func(f *stream) bool { return f.source == file || f.directory != "" && f.tag == tag }) != nil
+// owns reports whether a stored source is a file of the batch, or was imported with one of its directories.
+func (b *Batch) owns(r *Removal) bool {
+	return b.firstFile(func(f *stream) bool {
+		return f.is(r) || f.directory != nil && f.directory.contains(r) && f.origin.directoryID == r.origin.directoryID
+	}) != nil
 }
 
-// tagDirectories sets the tag of each file that is in a directory.
-func (b *Batch) tagDirectories(stored []string) {
-	members := map[string][]*stream{}
+// mayOwn reports whether a stored source has the name of a file of the batch, or was in one of its directories.
+func (b *Batch) mayOwn(r *Removal) bool {
+	return b.firstFile(func(f *stream) bool { return f.source == r.file || f.directory != nil && f.directory.contains(r) }) != nil
+}
+
+// identifyDirectories sets the directory ID of each file. A directory keeps the ID with which its
+// remaining files were stored. If they have several, some came from another directory, whose other files
+// must not be pruned. The directory then gets a new ID, as at its first import.
+func (b *Batch) identifyDirectories(stored Removals) {
+	ids := map[*directory]string{}
+	for _, r := range stored {
+		for _, f := range r.heirs {
+			switch d, id := f.directory, r.origin.directoryID; {
+			case id == "" || !f.is(r):
+			case d == nil && f.origin.location == r.origin.location: // imported alone, but still in its directory
+				f.origin.directoryID = id
+			case d == nil || !d.contains(r):
+			case ids[d] == "" || ids[d] == id:
+				ids[d] = id
+			default:
+				ids[d] = newDirectoryID()
+			}
+		}
+	}
 	for _, f := range b.files {
-		if f.directory != "" {
-			members[f.directory] = append(members[f.directory], f)
-		}
-	}
-	for _, files := range members {
-		sources := make([]string, len(files))
-		for i, f := range files {
-			sources[i] = f.source
-		}
-		tag := identify(files[0].place, sources, stored)
-		for _, f := range files {
-			f.tag = tag
+		if d := f.directory; d != nil {
+			ids[d] = cmp.Or(ids[d], newDirectoryID())
+			f.origin.directoryID = ids[d]
 		}
 	}
 }
 
-// identify recognizes a directory by its place and by the tag with which its files were stored. If the
-// files have several tags, some came from another directory, whose other files must not be pruned. The
-// directory then gets a new tag, as at its first import.
-func identify(place string, files, stored []string) jobsource.Directory {
-	var tags []jobsource.Directory
-	for _, source := range stored {
-		if file, tag := jobsource.Split(source); tag.Place == place && slices.Contains(files, file) && !slices.Contains(tags, tag) {
-			tags = append(tags, tag)
+func newDirectoryID() string { return rand.Text()[:10] }
+
+// movedDirectories returns the IDs of the directories elsewhere from which a file has come to a
+// directory of the batch. The whole directory may have moved.
+func movedDirectories(stored Removals) map[string]bool {
+	moved := map[string]bool{}
+	for _, r := range stored {
+		for _, f := range r.heirs {
+			sameFile := f.source == r.file || !jobsource.IsName(r.file) && filepath.Base(f.source) == filepath.Base(r.file)
+			if sameFile && f.directory != nil && !f.directory.contains(r) && r.origin.directoryID != "" {
+				moved[r.origin.directoryID] = true
+			}
 		}
 	}
-	if len(tags) == 1 {
-		return tags[0]
-	}
-	return jobsource.NewDirectory(place, files)
+	return moved
 }

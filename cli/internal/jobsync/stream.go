@@ -9,7 +9,6 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsource"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -18,10 +17,9 @@ type stream struct {
 	*jobfile.Stream
 
 	displayName string
-	source      string              // see [File.Source]
-	directory   string              // see [input]
-	place       string              // see [input]
-	tag         jobsource.Directory // set by [Batch.Scan] if the file is in a directory
+	source      string     // see [File.Source]
+	directory   *directory // see [input]
+	origin      origin     // [Batch.Scan] sets the directory's ID
 
 	file  *os.File
 	spool cmdutil.Spool // a copy of input that can be read only once
@@ -29,7 +27,7 @@ type stream struct {
 
 // openStream validates a job file. The caller must call close.
 func openStream(ctx context.Context, env *cmdutil.Env, in input) (*stream, error) {
-	f := &stream{displayName: cmdutil.DisplayName(in.path), directory: in.directory, place: in.place}
+	f := &stream{displayName: cmdutil.DisplayName(in.path), directory: in.directory, origin: origin{location: in.location}}
 	if err := f.open(ctx, env, in.path); err != nil {
 		f.close()
 		return nil, err

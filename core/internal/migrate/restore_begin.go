@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
 // mergeCaveat follows every recommendation of a merge.
@@ -143,7 +144,7 @@ func (r *restorer) setsSinceDump(ctx context.Context, e *endpoint, old *meta.Mov
 // declaredSinceDump reports whether one of the sets has defined a job after the dump was taken.
 func (r *restorer) declaredSinceDump(rec *storetype.Record, sets map[string]bool) bool {
 	spec, err := jobdef.DecodeRecord(rec)
-	return err == nil && sets[spec.Source] && newParcel(rec).definedAt() > clock.FromTime(r.options.Taken)
+	return err == nil && sets[jobsource.File(spec.Source)] && newParcel(rec).definedAt() > clock.FromTime(r.options.Taken)
 }
 
 // isOwnJob reports whether a record is a job that exists in its store regardless of any move.

@@ -1,6 +1,11 @@
 package step
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
+)
 
 // auditAction returns the action name to record in the audit entry for event, or "" if event is not
 // audited. The names are stored and shown to users.
@@ -37,6 +42,12 @@ func (s *stepper) auditAction(event *Event) string {
 		// not audited
 	}
 	return ""
+}
+
+// differsOnlyInOrigin reports whether a job was imported from another copy of its file, which is no edit.
+func differsOnlyInOrigin(before, after *jobdef.Spec) bool {
+	return before != nil && after != nil && before.Source != after.Source &&
+		jobsource.File(before.Source) == jobsource.File(after.Source) && before.Equal(&after.Job)
 }
 
 const actionResumed = "resumed"

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
 // put creates a job, updates its definition, or re-creates a deleted job. It returns false if the
@@ -279,11 +280,11 @@ func (s *stepper) updateSource(source *PutSource) {
 
 // markRemovedFromSource records that the job was removed from the job file that defined it.
 func (s *stepper) markRemovedFromSource(file string) {
-	if s.spec.Source != file || s.spec.RemovedAt != 0 {
+	if !jobsource.Matches(s.spec.Source, file) || s.spec.RemovedAt != 0 {
 		return
 	}
 	next := s.spec.Revise(s.spec.Job, s.nextRev())
-	next.Source = file
+	next.Source = s.spec.Source
 	next.RemovedAt = s.env.Now
 	next.KeyFire = s.spec.KeyFire
 	next.Expires = s.spec.Expires

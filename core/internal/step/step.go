@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/internal/base/epochid"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
 // A stepper holds the working data of one state transition.
@@ -195,7 +196,7 @@ func (s *stepper) applyOnce(event *Event) bool {
 		s.effects.Err = errs.ErrNotFound
 		return true
 	}
-	if event.Type == EventDelete && event.Source.Name != "" && s.spec.Source != event.Source.Name {
+	if event.Type == EventDelete && event.Source.Name != "" && !jobsource.Matches(s.spec.Source, event.Source.Name) {
 		s.effects.Err = errs.ErrNotFound // the job does not belong to that job file
 		return true
 	}
@@ -226,10 +227,10 @@ func (s *stepper) applyOnce(event *Event) bool {
 // an audit entry.
 func (s *stepper) applyAndAudit(event *Event) bool {
 	action := s.auditAction(event)
-	before := s.effects.Changed
+	before, spec, mode := s.effects.Changed, s.spec, s.state.Mode
 	s.effects.Changed = false
 	done := s.applyRequest(event)
-	if done && s.effects.Changed && s.effects.Err == nil {
+	if done && s.effects.Changed && s.effects.Err == nil && (mode != s.state.Mode || !differsOnlyInOrigin(spec, s.spec)) {
 		s.audit(event, action)
 	}
 	s.effects.Changed = s.effects.Changed || before

@@ -3,14 +3,14 @@ package jobsource
 import "testing"
 
 func TestSplitReversesJoin(t *testing.T) {
-	for _, dir := range []Directory{{}, NewDirectory("jobs", []string{"a", "b"}), NewDirectory("team/my (old) jobs", nil)} {
-		for _, file := range []string{"billing", "billing (EU)", "/srv/jobs/a.yaml", "a (directory b)"} {
-			source := Join(file, dir)
-			if gotFile, gotDir := Split(source); gotFile != file || gotDir != dir {
-				t.Errorf("Split(%q) = %q, %v", source, gotFile, gotDir)
+	for _, origin := range []string{"", "acme/shop//jobs/a.yaml#ID", "/srv/my (old) jobs/a.yaml#"} {
+		for _, file := range []string{"billing", "billing (EU)", "/srv/jobs/a.yaml"} {
+			source := Join(file, origin)
+			if gotFile, gotOrigin := Split(source); gotFile != file || gotOrigin != origin {
+				t.Errorf("Split(%q) = %q, %q", source, gotFile, gotOrigin)
 			}
-			if !Same(source, file) || Same(source, file+"2") {
-				t.Errorf("Same does not match %q with its own file only", source)
+			if !Matches(source, source) || !Matches(source, file) || Matches(source, file+"2") || Matches(source, Join(file, "/other#")) {
+				t.Errorf("Matches does not match %q with itself and its file only", source)
 			}
 		}
 	}
