@@ -29,7 +29,7 @@ func flagOf(cell string) (value, ok bool) {
 	if yesWord.MatchString(cell) {
 		return true, true
 	}
-	return false, cell == "" || strings.EqualFold(cell, "f") || noWord.MatchString(cell)
+	return false, cell == "" || cell == "-" || strings.EqualFold(cell, "f") || noWord.MatchString(cell)
 }
 
 // A flagColumn is a column that specifies whether a row's date is excluded.
@@ -62,7 +62,7 @@ func (l *listReader) takeFlags(cells []string) (working, flagged bool) {
 		}
 		value, ok := flagOf(cell)
 		switch {
-		case column.named && (!ok || cell == ""):
+		case column.named && (!ok || cell == "" && column.index == l.header.name):
 			continue
 		case !ok || column.working && cell == "":
 			title := l.header.titles[column.index]

@@ -14,6 +14,7 @@ func TestFlagColumns(t *testing.T) {
 		{"Holiday?", "Yes", "No"},
 		{"Public holiday", "1", "0"},
 		{"Day off", "x", ""},
+		{"Holiday", "x", "-"},
 		{"Feiertag", "WAHR", "FALSCH"},
 		{"holiday_flag", "t", "f"},
 		{"Working day", "no", "yes"},
@@ -25,6 +26,7 @@ func TestFlagColumns(t *testing.T) {
 	}
 	expect(t, "西元日期,星期,是否放假,備註\n20300101,二,2,New Year\n20300102,三,0,", Options{}, newYear, "星期")
 	expect(t, "Date,Holiday\n2030-01-01,New Year\n2030-05-01,", Options{}, newYear+"\n2030-05-01", "")
+	expect(t, "Date,Name,Holiday\n2030-01-01,New Year,yes\n2030-02-14,Valentine's Day,", Options{}, newYear, "")
 	expect(t, "Date,Name,Fixed\n2030-01-01,New Year,false", Options{}, newYear, "Fixed")
 }
 
