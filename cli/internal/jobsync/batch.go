@@ -19,8 +19,8 @@ type Batch struct {
 	files     []*stream
 
 	// Set by Scan.
-	takeFrom  []string            // stored sources that may lose a job to another file of the batch
-	uncertain map[string]*Removal // those of takeFrom that are uncertain
+	takeFrom  []string            // stored sources that have lost a job to another file of the batch
+	uncertain map[string]*Removal // the uncertain sources that declare a job of the batch
 
 	links      *joblinks.Checker // set by put
 	notApplied map[string]bool   // jobs that put has rejected, or ignored because of their revision

@@ -72,11 +72,11 @@ func (b *Batch) Scan(ctx context.Context, s client.JobReader, progressed func())
 			continue
 		}
 		removals = append(removals, r)
-		if len(r.heirs) > 0 {
+		if slices.ContainsFunc(r.heirs, func(f *stream) bool { return f.source != r.file }) { // servers of 0.6.0 reject TakeFrom
 			b.takeFrom = append(b.takeFrom, r.Source)
-			if r.Uncertain {
-				b.uncertain[r.Source] = r
-			}
+		}
+		if r.Uncertain && len(r.heirs) > 0 {
+			b.uncertain[r.Source] = r
 		}
 	}
 	return removals, nil
