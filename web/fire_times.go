@@ -49,10 +49,9 @@ func (x *snapshot) interval(i int) time.Duration {
 	return shortest
 }
 
-// zoneOf returns the time zone that the cron schedules in s share. It returns "" if s has no cron
-// schedule, or if their zones differ.
+// zoneOf returns the time zone that the parts of s name. It returns "" if they name none, or several.
 func zoneOf(s core.Schedule) string {
-	if len(explain.CronZones(s)) != 1 {
+	if len(explain.Zones(s)) != 1 {
 		return ""
 	}
 	return s.Location().String()

@@ -27,11 +27,29 @@ func CronOf(part core.Schedule) (expr, zone string, ok bool) {
 	return text[:at], text[at+1:], true
 }
 
-// CronZones returns the distinct time zones of the cron parts of s.
-func CronZones(s core.Schedule) []string {
+// StartOf returns the text after "from" in one part of a schedule, or "" unless the part is an interval
+// with a start.
+func StartOf(part core.Schedule) string {
+	_, start, _ := strings.Cut(part.String(), " from ")
+	return start
+}
+
+// NamedZone returns the time zone that one part of a schedule names, or "".
+func NamedZone(part core.Schedule) string {
+	if _, zone, isCron := CronOf(part); isCron {
+		return zone
+	}
+	if zone := part.Location(); zone != time.UTC {
+		return zone.String()
+	}
+	return ""
+}
+
+// Zones returns the distinct time zones that the parts of s name.
+func Zones(s core.Schedule) []string {
 	var zones []string
 	for _, part := range s.Parts() {
-		if _, zone, isCron := CronOf(part); isCron && !slices.Contains(zones, zone) {
+		if zone := NamedZone(part); zone != "" && !slices.Contains(zones, zone) {
 			zones = append(zones, zone)
 		}
 	}
@@ -46,7 +64,7 @@ func FiresAt(s core.Schedule, t time.Time) bool { return s.Next(t.Add(-time.Mill
 func ZoneAt(job *core.Job, t time.Time) *time.Location {
 	s := job.Schedule.For(job.ID)
 	for _, part := range s.Parts() {
-		if _, _, isCron := CronOf(part); (isCron || part.Location() != time.UTC) && FiresAt(part, t) {
+		if NamedZone(part) != "" && FiresAt(part, t) {
 			return part.Location()
 		}
 	}

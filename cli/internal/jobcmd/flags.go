@@ -22,7 +22,7 @@ func definitionFlags() []cli.Flag {
 // scheduleFlags returns the alternatives to --schedule.
 func scheduleFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.DurationFlag{Name: "every", Usage: "run the job every `DURATION`; fire times are aligned to the Unix epoch, regardless of when you add the job. 1d is 24 hours and fires at midnight UTC; for a local time of day, use --cron"},
+		&cli.DurationFlag{Name: "every", Usage: "run the job every `DURATION`; fire times are aligned to the Unix epoch, regardless of when you add the job. 1d is 24 hours and fires at midnight UTC; for a local time of day, use --cron. If you update an interval that has a start (\"from\"), it keeps that start and its time zone"},
 		&cli.DurationFlag{Name: "after-completion", Usage: "run the job `DURATION` after its previous run has ended (a fixed delay); a new job runs immediately"},
 		&cli.StringSliceFlag{Name: "cron", Usage: "run the job on the cron schedule `EXPR`. The expression has five fields, optionally preceded by a seconds field. A time zone is required (see --tz). Repeat the flag to run the job on several schedules"},
 		&cli.StringFlag{Name: "tz", Usage: "IANA time `ZONE` in which to interpret cron schedules and local times; if you omit this flag when updating a job, the job keeps its zone"},

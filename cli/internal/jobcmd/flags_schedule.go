@@ -12,8 +12,8 @@ import (
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
-// defineSchedule sets the job's schedule from the one schedule flag that was given. For a cron
-// schedule, the expression and the time zone can be changed independently.
+// defineSchedule sets the job's schedule from the one schedule flag that was given. The expression
+// or interval and the time zone can be changed independently.
 func defineSchedule(c *cli.Context, job *core.Job, now time.Time) error {
 	var given []string
 	for _, name := range cmdutil.ScheduleFlags() {
@@ -41,13 +41,12 @@ func defineSchedule(c *cli.Context, job *core.Job, now time.Time) error {
 		at, err = oneOffTime(c, job, now)
 		job.Schedule = core.At(at)
 	case "every":
-		job.Schedule = core.Every(c.Duration("every"))
-		err = noZone(c)
+		job.Schedule, err = everyFlag(c, job.Schedule)
 	case "after-completion":
 		job.Schedule = core.AfterCompletion(c.Duration("after-completion"))
 		err = noZone(c)
 	case "schedule":
-		job.Schedule, err = scheduleFlag(c)
+		job.Schedule, err = scheduleFlag(c, job.Schedule)
 	}
 	return err
 }
@@ -61,7 +60,7 @@ func oneOffTime(c *cli.Context, job *core.Job, now time.Time) (time.Time, error)
 }
 
 // jobTime parses a time flag. A time without a zone is interpreted in the zone of --tz, or else in
-// the zone of the job's cron schedule.
+// the zone of the job's schedule.
 func jobTime(c *cli.Context, job *core.Job, flag string, now time.Time) (time.Time, error) {
 	name := defaultZone(c, job.Schedule)
 	if name == "" {

@@ -1,8 +1,8 @@
 package jobcmd
 
 import (
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -32,12 +32,12 @@ func cronFlag(c *cli.Context, current core.Schedule) (core.Schedule, error) {
 }
 
 // scheduleFlag returns the union of the --schedule values. A part that lacks a time zone gets the
-// zone of --tz.
-func scheduleFlag(c *cli.Context) (core.Schedule, error) {
+// zone of --tz, or else the zone of the job's current schedule.
+func scheduleFlag(c *cli.Context, current core.Schedule) (core.Schedule, error) {
 	text := strings.Join(c.StringSlice("schedule"), ";")
 	zoneUsed := false
-	if c.IsSet("tz") {
-		text, zoneUsed = explain.WithDefaultZone(text, c.String("tz"))
+	if zone := defaultZone(c, current); zone != "" {
+		text, zoneUsed = explain.WithDefaultZone(text, zone)
 	}
 	schedule, err := core.ParseSchedule(text)
 	if err != nil || zoneUsed {
@@ -46,33 +46,76 @@ func scheduleFlag(c *cli.Context) (core.Schedule, error) {
 	return schedule, noZone(c)
 }
 
-// changeZone applies --tz to the job's cron schedules when no schedule flag was given.
-func changeZone(c *cli.Context, job *core.Job) error {
-	zones := explain.CronZones(job.Schedule)
+// everyFlag returns the interval of --every, with the start of the job's current interval.
+func everyFlag(c *cli.Context, current core.Schedule) (core.Schedule, error) {
+	var starts []string
+	for _, part := range current.Parts() {
+		if start := explain.StartOf(part); start != "" && !slices.Contains(starts, start) {
+			starts = append(starts, start)
+		}
+	}
+	every := core.Every(c.Duration("every"))
+	switch {
+	case len(starts) == 0 || every.Err() != nil:
+		return every, noZone(c)
+	case len(starts) > 1:
+		return every, cmdutil.Usagef("--every: the schedule %q has several starts; give the new schedule with --schedule", current)
+	}
+	every, err := core.ParseSchedule(every.String() + " from " + starts[0])
+	switch {
+	case err != nil:
+		return every, cmdutil.WithFlagNames(c, err)
+	case c.IsSet("tz") && explain.NamedZone(every) != "":
+		return inZone(every, c.String("tz"))
+	}
+	return every, noZone(c)
+}
+
+// changeZone applies --tz to the job's schedule when no schedule flag was given.
+func changeZone(c *cli.Context, job *core.Job) (err error) {
+	zones := explain.Zones(job.Schedule)
 	switch bounds := c.IsSet("not-before") || c.IsSet("not-after"); {
 	case len(zones) == 1:
 		parts := job.Schedule.Parts()
-		for i, part := range parts {
-			if expr, _, isCron := explain.CronOf(part); isCron {
-				parts[i] = core.Cron(expr, c.String("tz"))
+		for i := range parts {
+			if parts[i], err = inZone(parts[i], c.String("tz")); err != nil {
+				return err
 			}
 		}
 		job.Schedule = core.Union(parts...)
 		return nil
 	case bounds || job.Schedule == (core.Schedule{}):
 		return nil
-	case len(zones) == 0 && job.Schedule.Location() != time.UTC:
-		return cmdutil.Usagef("--tz: the time zone is part of the start of %q; give the schedule again with --schedule", job.Schedule)
 	case len(zones) > 1:
 		return cmdutil.Usagef("--tz: the schedule %q uses several time zones; give each part again with --schedule or --cron", job.Schedule)
 	}
 	return cmdutil.Usagef("--tz: the schedule %q does not use a time zone; remove --tz, or switch to --cron", job.Schedule)
 }
 
-// defaultZone returns the zone of --tz, or else the zone that all cron parts of s share. It returns
-// "" if there is no such zone.
+// inZone returns one part of a schedule with the same local times in another time zone. A part that
+// names no zone stays as it is.
+func inZone(part core.Schedule, zone string) (core.Schedule, error) {
+	if expr, _, isCron := explain.CronOf(part); isCron {
+		return core.Cron(expr, zone), nil
+	}
+	old := explain.NamedZone(part)
+	if old == "" {
+		return part, nil
+	}
+	if _, bad := timetext.Zone(zone); bad != nil {
+		return part, cmdutil.Usagef("--tz: %w", bad)
+	}
+	moved, err := core.ParseSchedule(strings.TrimSuffix(part.String(), old) + zone)
+	if err != nil {
+		return part, cmdutil.Usagef("--tz: %w", err)
+	}
+	return moved, nil
+}
+
+// defaultZone returns the zone of --tz, or else the only zone that s names. It returns "" if there is
+// no such zone.
 func defaultZone(c *cli.Context, s core.Schedule) string {
-	if zones := explain.CronZones(s); !c.IsSet("tz") && len(zones) == 1 {
+	if zones := explain.Zones(s); !c.IsSet("tz") && len(zones) == 1 {
 		return zones[0]
 	}
 	return c.String("tz")

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"strconv"
 	"strings"
 	"time"
 
@@ -49,6 +50,20 @@ func (s Schedule) anchorText() string {
 // their local time of day when the clocks change.
 func (s Schedule) countsLocalDays() bool {
 	return s.kind == scheduleEvery && s.zone != "" && s.every%dayMillis == 0
+}
+
+// intervalText returns the interval of an Every schedule. Local days vary in length, so they are not
+// written as hours. Fixed intervals are, because the oldest releases cannot parse days.
+func (s Schedule) intervalText() string {
+	const week = 7
+	switch days := s.every / dayMillis; {
+	case !s.countsLocalDays():
+		return timetext.Short(time.Duration(s.every) * time.Millisecond)
+	case days%week == 0:
+		return strconv.FormatInt(days/week, 10) + "w"
+	default:
+		return strconv.FormatInt(days, 10) + "d"
+	}
 }
 
 // nextLocalDay is nextEvery for a schedule that counts local days. after must not precede the anchor.

@@ -80,7 +80,7 @@ func TestFromTakesOnlyANamedZone(t *testing.T) {
 	}
 	at := time.Date(2041, time.July, 1, 9, 0, 0, 0, paris)
 	for zone, want := range map[*time.Location]string{
-		paris:                       "every 24h from 2041-07-01 09:00 Europe/Paris",
+		paris:                       "every 1d from 2041-07-01 09:00 Europe/Paris",
 		time.UTC:                    "every 24h from 2041-07-01T07:00:00Z",
 		time.FixedZone("CET", 3600): "every 24h from 2041-07-01T07:00:00Z",
 	} {

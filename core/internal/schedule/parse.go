@@ -121,7 +121,7 @@ func parseCronText(words []string) Schedule {
 func (s Schedule) String() string {
 	switch s.kind {
 	case scheduleEvery:
-		text := "every " + timetext.Short(time.Duration(s.every)*time.Millisecond)
+		text := "every " + s.intervalText()
 		if s.at != 0 || s.zone != "" {
 			text += " from " + s.anchorText()
 		}
