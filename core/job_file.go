@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -63,6 +64,11 @@ type PutResult struct {
 	// StaysPaused is true if the job is paused although [PutOptions.Paused] does not list it, because a
 	// put never resumes a job.
 	StaysPaused bool `json:",omitempty"`
+
+	// Next and Progress are the fields of the [JobStatus] after the put. Progress is nil if they are
+	// unknown, as for a rejected job.
+	Next     time.Time `json:",omitzero"`
+	Progress *Progress `json:",omitempty"`
 }
 
 // PutAll stores any number of jobs, such as the contents of a job file. It returns an iterator that
@@ -209,7 +215,12 @@ func (req *request) result(j *Job) PutResult {
 	wasPaused := r.Old != nil && req.state.Mode == step.ModePaused
 	r.Paused = req.next.Mode == step.ModePaused && !wasPaused
 	r.StaysPaused = req.next.Mode == step.ModePaused && req.events[0].Source.Paused == nil
-	r.Finished = req.next.Finished(req.effects.SpecOr(req.spec))
+	spec := req.effects.SpecOr(req.spec)
+	r.Finished = req.next.Finished(spec)
+	if spec != nil {
+		r.Next = nextFireOf(spec, &req.next)
+		r.Progress = new(publicProgress(step.ProgressOf(spec, &req.next, req.now)))
+	}
 	return r
 }
 

@@ -36,6 +36,7 @@ type request struct {
 	state         step.State
 	spec          *jobdef.Spec
 	next          step.State
+	now           clock.Micros // time at which next was computed
 	effects       step.Effects
 	fire          clock.Micros // fire time of the trigger that the request created
 	backfills     []Fill       // the backfills that were ended
@@ -136,6 +137,7 @@ func (req *request) prepare() error {
 // there is nothing to write.
 func (req *request) step(env step.Env, access Access) (Op, bool) {
 	req.needsSessions = false
+	req.now = env.Now
 	env.StoreFull = req.storeFull
 	if err := req.admit(env.Move, access); err != nil {
 		req.err = req.wrap(err)

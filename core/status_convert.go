@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -30,9 +31,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	case step.ModePaused:
 		status.Paused = &Paused{Reason: state.PauseReason, Since: state.Since.Time(), Until: state.Until.Time()}
 	case step.ModeEnabled:
-		if !spec.Manual() {
-			status.Next = state.Cursor.Time()
-		}
+		status.Next = nextFireOf(spec, state)
 		status.Finished = state.Finished(spec) && spec.Problem == nil
 		if len(state.Runs) > 0 && spec.Overlap != jobdef.OverlapAllow && state.Cursor != 0 {
 			_, status.Behind = spec.CountDue(state.Cursor, now, maxBehind)
@@ -82,6 +81,14 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 		status.Recent = append(status.Recent, publicOutcome(step.SummaryOutcome(spec, &state.Recent[i])))
 	}
 	return status
+}
+
+// nextFireOf returns the value of [JobStatus.Next].
+func nextFireOf(spec *jobdef.Spec, state *step.State) time.Time {
+	if state.Mode != step.ModeEnabled || spec.Manual() {
+		return time.Time{}
+	}
+	return state.Cursor.Time()
 }
 
 func backfillsOf(spec *jobdef.Spec, state *step.State) []Fill {

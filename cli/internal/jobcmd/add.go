@@ -111,8 +111,9 @@ func compareStored(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.
 			return withExistsHint(fmt.Errorf("create job %q: %w", job.ID, core.ErrExists))
 		default:
 			a.stored = true
-			a.storedNext = status.Next
-			a.storedRuns = status.Progress.Runs
+			if a.preview, err = previewStatus(ctx, s, &status, job); err != nil {
+				return cmdutil.WithFlagNames(c, err)
+			}
 			a.Findings = joblinks.NewChecker(s).CheckJoinsOf(ctx, &status.Job, job)
 			a.Fields, err = changesOf(&status.Job, job)
 			return err

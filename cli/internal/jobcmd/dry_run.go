@@ -1,12 +1,16 @@
 package jobcmd
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
@@ -19,23 +23,16 @@ const dryTimes = 5
 
 // printDryRun prints the fields that would change and the job's next fire times.
 func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Job) error {
-	from := time.Now()
-	if at, once := explain.OneOff(job.Schedule); once && a.changes("schedule") {
-		from = explain.PreviewFrom(job.Schedule, from)
-		if job.Schedule.Next(from).IsZero() {
-			return cmdutil.WithFlagNames(c, &core.FieldError{Field: "schedule", Problem: "the time " + explain.UTC(at) + " is in the past", Remedy: "choose a time in the future, or run the job manually"})
-		}
+	status := a.preview
+	if status == nil {
+		status = newStatus(job, time.Now())
+	}
+	if at, once := explain.OneOff(job.Schedule); once && a.changes("schedule") && !status.Next.Equal(at) && at.Before(explain.PreviewFrom(job.Schedule, time.Now())) {
+		return cmdutil.WithFlagNames(c, &core.FieldError{Field: "schedule", Problem: "the time " + explain.UTC(at) + " is in the past", Remedy: "choose a time in the future, or run the job manually"})
 	}
 	a.Change = map[string]string{"updated": "would be updated", "created": "would be created", "put": "would be put"}[a.Change]
 	a.describe(c, job, time.Time{})
-	shown := dryTimes
-	if job.MaxRuns > 0 {
-		shown = min(shown, max(0, job.MaxRuns-a.storedRuns))
-	}
-	a.Next = explain.FormatFireTimes(job, job.FireTimes(from), shown)
-	if next := a.completionFire(job, from); !next.IsZero() {
-		a.Next = append(a.Next, explain.FormatFireTime(job, next))
-	}
+	a.Next = explain.NextFireTimes(status, dryTimes)
 	a.nextTimes = nextTimes{a.Next[:min(len(a.Next), shownTimes)]}
 	if a.Change == "would be updated" && len(a.Fields) == 0 {
 		a.Change = "would be unchanged"
@@ -61,20 +58,36 @@ func printDryRun(env *cmdutil.Env, c *cli.Context, a *redefinition, job *core.Jo
 	})
 }
 
-// completionFire returns the next fire time that a job with an "after completion" schedule would
-// have. It returns the zero time for other jobs, and if only storing the job can determine the time.
-func (a *redefinition) completionFire(job *core.Job, now time.Time) time.Time {
-	switch {
-	case job.Schedule.CompletionInterval() == 0:
-		return time.Time{}
-	case !a.changes("schedule", "not_before", "not_after", "days_off", "max_runs"):
-		return a.storedNext
-	case a.stored || len(job.DaysOff) > 0:
-		return time.Time{}
+// previewStatus returns the status that a stored job would have with the given definition. It returns
+// nil if the server is too old to report it.
+func previewStatus(ctx context.Context, s client.Client, stored *core.JobStatus, job *core.Job) (preview *core.JobStatus, _ error) {
+	o := core.PutOptions{DryRun: true}
+	if stored.Source != nil {
+		o.Source = stored.Source.Name // an update may change the job of any file
 	}
-	first := explain.Later(now.UTC().Truncate(time.Millisecond), job.NotBefore)
-	if !job.NotAfter.IsZero() && first.After(job.NotAfter) {
-		return time.Time{}
+	for r, err := range s.PutAll(ctx, []core.Job{*job}, o) {
+		if err = cmp.Or(err, r.Err); err != nil || r.Progress == nil {
+			return nil, err
+		}
+		preview = &core.JobStatus{Job: *job, Next: r.Next, Progress: *r.Progress, Paused: stored.Paused}
+		// The run that waits for a slot in a group stands for the old next fire time.
+		preview.Pending = slices.DeleteFunc(slices.Clone(stored.Pending), func(run core.RunStatus) bool { return run.Fire.Equal(stored.Next) })
 	}
-	return first
+	return preview, nil
+}
+
+// newStatus returns the status of a job that is created now.
+func newStatus(job *core.Job, now time.Time) *core.JobStatus {
+	status := &core.JobStatus{Job: *job}
+	for fire := range job.FireTimes(explain.PreviewFrom(job.Schedule, now)) {
+		status.Next = fire
+		break
+	}
+	if explain.AfterCompletion(job) && len(job.DaysOff) == 0 { // excluded dates can postpone the first run
+		first := explain.Later(now.UTC().Truncate(time.Millisecond), job.NotBefore)
+		if job.NotAfter.IsZero() || !first.After(job.NotAfter) {
+			status.Next = first
+		}
+	}
+	return status
 }

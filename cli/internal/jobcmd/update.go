@@ -61,9 +61,8 @@ type redefinition struct {
 	nextTimes
 	joblinks.Findings
 
-	old        *core.Job // the definition before the change, if it is known
-	storedNext time.Time // for a dry run, the next fire time of the stored job
-	storedRuns int       // for a dry run, the stored job's runs that count towards MaxRuns
+	old     *core.Job       // the definition before the change, if it is known
+	preview *core.JobStatus // for a dry run, the stored job's status after the change, if it is known
 
 	stored bool   // whether the job already existed
 	why    string // the next fire time as text, or the reason that there is none
@@ -112,8 +111,9 @@ func runUpdate(env *cmdutil.Env, c *cli.Context, definition []cli.Flag) error {
 			if status.Job, err = s.Resolve(ctx, status.Job); err != nil {
 				return cmdutil.WithFlagNames(c, err)
 			}
-			result.storedNext = status.Next
-			result.storedRuns = status.Progress.Runs
+			if result.preview, err = previewStatus(ctx, s, &status, &status.Job); err != nil {
+				return cmdutil.WithFlagNames(c, err)
+			}
 			result.Findings = joblinks.NewChecker(s).CheckJoinsOf(ctx, result.old, &status.Job)
 			return printDryRun(env, c, &result, &status.Job)
 		}

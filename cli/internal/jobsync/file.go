@@ -81,8 +81,7 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 	}
 	newTiming := ch.Kind == jobfile.Create || slices.Contains(ch.Fields, "schedule") || slices.Contains(ch.Fields, "requires")
 	if err == nil && ch.Note == "" && total <= output.MaxRows && newTiming {
-		now := time.Now()
-		ch.Note = jobtext.DescribeSchedule(r.Job, r.Job.Schedule.For(r.Job.ID).Next(now), now)
+		ch.Note = jobtext.DescribeSchedule(r.Job, r.Next, time.Now())
 	}
 	if owner := jobsource.File(r.OldSource); err == nil && jobsource.IsOwner(owner) && owner != f.Source {
 		ch.Note = strings.TrimPrefix(ch.Note+"; came from "+owner, "; ")

@@ -86,7 +86,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	keepsFireTime := exists && s.spec.AfterCompletion() && next.AfterCompletion() // it is computed again
 	from := s.env.Now                                                             // the new schedule applies after this time
 	if exists && scheduleEnds && !keepsFireTime {
-		from = s.switchTime(next)
+		from = s.switchTime(next, event)
 		if !s.decideThrough(from, "edited") {
 			return false
 		}
@@ -102,7 +102,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	datesMoveCursor := datesChanged && s.state.Cursor > s.env.Now // due fire times stay due
 
 	if at := next.OneOff(); at != 0 && moved && !event.Once {
-		store, runs := s.admitOneOff(next, event)
+		store, runs := s.admitOneOff(next, event, from)
 		switch {
 		case !store:
 			return true
@@ -144,8 +144,8 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 
 // switchTime returns the time after which an edited schedule replaces the old one. That is now,
 // unless the job is behind: it then catches up on the new schedule, from its oldest due fire time on.
-func (s *stepper) switchTime(next *jobdef.Spec) clock.Micros {
-	if s.state.Cursor == 0 || next.OneOff() != 0 || next.Exhausted(s.state.Claimed) {
+func (s *stepper) switchTime(next *jobdef.Spec, event *Event) clock.Micros {
+	if s.state.Cursor == 0 || event.Once || next.IsTask() || next.Exhausted(s.state.Claimed) {
 		return s.env.Now
 	}
 	if first := next.FirstFrom(s.state.Cursor); first != 0 {

@@ -10,14 +10,15 @@ import (
 )
 
 // admitOneOff checks a put that changes the schedule or bounds of a one-off job. It reports whether
-// to store the definition, and whether the fire time should still run.
-func (s *stepper) admitOneOff(next *jobdef.Spec, event *Event) (store, runs bool) {
+// to store the definition, and whether the fire time should still run. The new schedule applies
+// after from.
+func (s *stepper) admitOneOff(next *jobdef.Spec, event *Event, from clock.Micros) (store, runs bool) {
 	at := next.OneOff()
 	exists := s.exists()
 	sameTime := exists && s.spec.OneOff() == at
 	stillDue := !exists && event.Source.Progress != nil && clock.FromTime(event.Source.Progress.Due) == at
 	newAndTimely := !sameTime && s.env.Now-at <= jobdef.LateOneOff
-	recent := newAndTimely || stillDue
+	recent := newAndTimely || stillDue || at > from
 	finished := !recent || at == s.state.Last
 
 	switch {
