@@ -70,7 +70,7 @@ func TestTaskAdviceWorksForALostTask(t *testing.T) {
 func TestTaskAdviceWorksForARunWithAPayload(t *testing.T) {
 	t.Parallel()
 	withFleet(t, 1, (&taskCase{result: errors.New("broken")}).work, func(f *virtualFleet) {
-		f.run(0, "job add a --handler work --schedule manual --keep 0")
+		f.run(0, "job add a --handler work --schedule manual")
 		f.run(0, "job run a --payload 1")
 		time.Sleep(5 * time.Second)
 		id := regexp.MustCompile(`a:run:~\w+`).FindString(f.run(0, "task list --failed"))

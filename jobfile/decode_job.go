@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
@@ -46,9 +47,27 @@ func (d *decoder) job(n *node) core.Job {
 	if len(job.Requires) > 0 && job.Schedule == (core.Schedule{}) { // the only schedule that a join can have
 		job.Schedule = core.Manual()
 	}
+	e.applyZeros(&job, n, "")
 	e.validate(job)
 	e.checkUniqueID(job.ID)
 	return job
+}
+
+// applyZeros keeps a 0 in the object n from selecting a default. prefix is the path of n.
+func (e *entry) applyZeros(job *core.Job, n *node, prefix string) {
+	for _, f := range n.fields {
+		path := prefix + f.name
+		if prefix == "" && jobSchema.subs[f.name] != nil && !e.wrong[path] {
+			e.applyZeros(job, f.value, path+".")
+		}
+		row := jobfield.Find(path)
+		if row == nil || strings.Contains(f.name, ".") || f.value.kind == kindNull || e.wrong[path] {
+			continue
+		}
+		if remedy := row.ApplyZero(job); remedy != "" {
+			e.addParts(f.line, e.id, &core.FieldError{Field: path, Problem: jobfield.ZeroProblem, Remedy: remedy})
+		}
+	}
 }
 
 // timesToUTC converts the job's times to UTC so that equal instants encode identically, whatever

@@ -126,7 +126,7 @@ func rules() []rule {
 		// Libraries on top of the engine.
 		{dir: "archive", own: []string{"core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
-		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}, tests: []string{jobfield}},
+		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", jobfield, jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}},
 		{dir: "internal/strictjson", own: []string{"core"}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, httponce, why, operation}},

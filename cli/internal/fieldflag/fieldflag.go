@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -65,6 +66,21 @@ func (s Set[T]) Apply(c *cli.Context, definition *T, parseTime func(flag string)
 	for _, f := range s {
 		if flag := jobfield.FlagName(f.Name); c.IsSet(flag) {
 			errs = append(errs, set(c, flag, f.In(definition), parseTime))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// ApplyZeros keeps a flag of 0 from selecting the default. See [jobfield.Field.ApplyZero].
+func (s Set[T]) ApplyZeros(c *cli.Context, definition *T) error {
+	var errs []error
+	for _, f := range s {
+		flag := jobfield.FlagName(f.Name)
+		if !c.IsSet(flag) {
+			continue
+		}
+		if remedy := f.ApplyZero(definition); remedy != "" {
+			errs = append(errs, cmdutil.Usagef("--%s: %s; %s", flag, jobfield.ZeroProblem, strings.ReplaceAll(remedy, "the field", "the flag")))
 		}
 	}
 	return errors.Join(errs...)

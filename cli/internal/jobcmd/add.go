@@ -134,6 +134,9 @@ func newJob(env *cmdutil.Env, c *cli.Context) (core.Job, error) {
 	if err := set(&job); err != nil {
 		return job, err
 	}
+	if err := fieldflag.Job().ApplyZeros(c, &job); err != nil {
+		return job, err
+	}
 	if job.Schedule == (core.Schedule{}) {
 		return job, cmdutil.Usagef("the schedule is missing; add --every, --cron, --at or --after-completion, or use \"--schedule manual\" for a job that runs only on request")
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/joblinks"
@@ -32,9 +33,10 @@ from the current time, or from the job's oldest overdue fire time. If another cl
 concurrently, your change is applied to the updated job.
 
 To reset a field to its default, set a number or duration to 0, a text or time to "", and a policy
-to the name of its default. --label KEY- removes a label. The values of other repeatable flags, such
-as --cron and --requires, replace the stored list. A program after "--" replaces the program and its
-arguments, and keeps the rest of the payload, such as dir and env.
+to the name of its default. The exception is --retry-jitter 0, which switches jitter off.
+--label KEY- removes a label. The values of other repeatable flags, such as --cron and --requires,
+replace the stored list. A program after "--" replaces the program and its arguments, and keeps the
+rest of the payload, such as dir and env.
 
   belfry job update backup --cron "30 3 * * *" --tz Europe/Berlin
   belfry job update ping --retry-max 5 --timeout 0 --dry-run
@@ -83,6 +85,9 @@ func runUpdate(env *cmdutil.Env, c *cli.Context, definition []cli.Flag) error {
 		old.Labels = maps.Clone(job.Labels)
 		if err := set(job); err != nil {
 			return err
+		}
+		if c.IsSet("retry-jitter") { // for the other flags, 0 resets the field
+			jobfield.Find(jobfield.RetryJitter).ApplyZero(job)
 		}
 		if job.Revision < old.Revision {
 			return cmdutil.Usagef("--revision: %d is lower than the stored revision %d, so the update would be ignored; use a higher revision, or omit the flag", job.Revision, old.Revision)

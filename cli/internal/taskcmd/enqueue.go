@@ -139,18 +139,10 @@ func applyZeros(c *cli.Context, task *core.Task) error {
 	if c.IsSet("retry-max") && task.Retry.Max == 0 {
 		task.Retry.Max = core.NoTaskRetries
 	}
-	if c.IsSet("retry-jitter") && task.Retry.Jitter == 0 {
-		task.Retry.Jitter = -1
+	if c.IsSet("max-delay") && task.MaxDelay == 0 {
+		return cmdutil.Usagef("--max-delay: the value is zero; use a positive duration, or omit the flag for the default")
 	}
-	if c.IsSet("group-limit") && task.GroupLimit == 0 {
-		return cmdutil.Usagef("--group-limit: the limit is zero; use a positive limit, or omit the flag for the default")
-	}
-	for _, flag := range []string{"retry-delay", "retry-cap", "retention", "max-delay"} {
-		if c.IsSet(flag) && c.Duration(flag) == 0 {
-			return cmdutil.Usagef("--%s: the duration is zero; use a positive duration, or omit the flag for the default", flag)
-		}
-	}
-	return nil
+	return fieldflag.Task().ApplyZeros(c, task)
 }
 
 // setWork sets the task's handler and payload.

@@ -38,6 +38,7 @@ type Field struct {
 	Details     string // follows Help in the reference and the OpenAPI document
 	FlagDetails string // follows Help in the flag's help
 	Flag        string // the name of the flag, if it is not Name with hyphens
+	Zero        string // the remedy if a user may not write 0; see [Field.ApplyZero]
 	Common      bool   // the form shows the field before the advanced settings
 	Multiline   bool   // the form offers several lines
 }

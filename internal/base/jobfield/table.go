@@ -107,17 +107,18 @@ var table = []Section{
 			Name: "retry.delay", Of: Jobs | Tasks, Label: "First retry delay", Example: `"5s"`, Needs: Nothing, RunWith: Copied,
 			Help:    "The {duration} before the first retry. The delay doubles for each further retry.",
 			Default: "10s",
+			Zero:    positiveDuration,
 		},
 		{
 			Name: "retry.cap", Of: Jobs | Tasks, Label: "Maximum retry delay", Example: `"1m"`, Needs: Nothing, RunWith: Copied,
 			Help:    "The maximum {duration} between attempts, before jitter is applied.",
 			Default: "1h, or `retry.delay` if that is longer",
+			Zero:    positiveDuration,
 		},
 		{
 			Name: "retry.jitter", Of: Jobs | Tasks, Label: "Retry jitter", Example: `0.25`, Needs: Nothing, RunWith: Copied,
-			Help:     "The {fraction} by which each retry delay can vary, at most 1. A value of 0 selects the default, and -1 switches jitter off.",
-			Default:  "0.1",
-			TaskHelp: "The {fraction} by which each retry delay can vary, from 0 to 1. In Go, where 0 is an unset field, use -1 for no jitter.",
+			Help:    "The {fraction} by which each retry delay can vary, from 0 to 1. In Go, where 0 is an unset field, use -1 for no jitter.",
+			Default: "0.1",
 		},
 		{
 			Name: "recover", Of: Jobs, Label: "If its pod dies", Example: `"rerun"`, Needs: Nothing, RunWith: Copied,
@@ -178,6 +179,7 @@ var table = []Section{
 			Name: "group_limit", Of: Jobs | Tasks, Label: "Group limit", Example: `3`, Needs: Nothing, RunWith: Copied,
 			Help:    "The maximum {number} of concurrent runs in the group. If the group's jobs and tasks set different limits, the lowest applies.",
 			Default: "1, or 200 with `group_rate`",
+			Zero:    "use a positive limit, or omit the field for the default",
 		},
 		{
 			Name: "group_rate", Of: Jobs | Tasks, Label: "Group rate limit", Example: `"100/1m"`, Needs: "parking", RunWith: Copied,
@@ -219,6 +221,7 @@ var table = []Section{
 			Name: "max_runs", Of: Jobs, Label: "Maximum runs", Example: `1000`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "The {number} of scheduled runs after which the job is finished.",
 			Default: "no limit",
+			Zero:    "omit the field for no limit, or pause the job to keep it from running",
 		},
 		{
 			Name: "jitter", Of: Jobs, Label: "Start jitter", Example: `"30s"`, Needs: Nothing, RunWith: NotCopied,
@@ -275,16 +278,19 @@ var table = []Section{
 			Name: "misfire.after", Of: Jobs, Label: "Misfire threshold", Example: `"1m"`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "A fire time counts as missed if no pod claims it within this {duration}.",
 			Default: "three times the job's interval, but at most 1m or `misfire.until`, and at least 5s",
+			Zero:    positiveDuration,
 		},
 		{
 			Name: "misfire.until", Of: Jobs, Label: "Maximum age of a missed run", Example: `"2h"`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "A missed fire time is skipped if it is more than this {duration} in the past.",
 			Default: "no limit",
+			Zero:    "use a positive duration, or omit the field for no limit; the misfire policy skip runs no missed fire time",
 		},
 		{
 			Name: "misfire.limit", Of: Jobs, Label: "Maximum missed runs to catch up", Example: `7`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "The maximum {number} of missed fire times that the policy `all` runs. The older ones are skipped.",
 			Default: "100",
+			Zero:    "use a positive limit; the misfire policy skip runs no missed fire time",
 		},
 	}},
 
@@ -299,6 +305,7 @@ var table = []Section{
 			Name: "keep", Of: Jobs, Label: "Outcomes to keep", Example: `50`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "The {number} of outcomes to keep in the job's history, at most 200. Use -1 to keep none.",
 			Default: "200 with `every_pod`, 5 for a job that fires more than once a minute, otherwise 20",
+			Zero:    "use -1 to keep no outcomes, or omit the field for the default",
 		},
 		{
 			Name: "retention", Of: Jobs | Tasks, Label: "Retention", Example: `"48h"`, Needs: Nothing, RunWith: Copied,
@@ -306,6 +313,7 @@ var table = []Section{
 			Default:     "168h (one week)",
 			TaskHelp:    "The {duration} for which the finished task stays in the store. A failed task stays for at least a week.",
 			TaskDefault: "24h if `id` is set. Otherwise 1h, or 1m with `discard`",
+			Zero:        positiveDuration,
 		},
 		{
 			Name: "discard", Of: Tasks, Label: "Discard", Example: `true`, Needs: Nothing, RunWith: NotCopied,
