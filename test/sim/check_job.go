@@ -318,7 +318,7 @@ func (s *transition) checkDecided() {
 	if s.plan.Rest > 0 || s.j.plan.Rest > 0 {
 		fires = append(fires, s.completionFires(fires)...)
 	} else if at := s.j.plan.At; s.new.Rev != s.old.Rev && at != s.plan.At && at == s.new.Last.UnixMilli() && find(s.new.Runs, s.new.Last) != nil && find(s.old.Runs, s.new.Last) == nil {
-		fires = append(fires, at) // a late one-off, queued by the commit that stores it
+		fires = slices.Compact(append(fires, at)) // a late one-off, queued by the commit that stores it
 	}
 	manual := 0
 	for i := range s.new.Runs {
@@ -407,9 +407,8 @@ func (s *transition) checkSkipped() {
 // overdue.
 func (s *transition) dueAfterEdit(t time.Time) []int64 {
 	edited := s.known && s.new.Rev != s.old.Rev && s.new.Mode != "deleted" && scheduleChanged(&s.oldJob, &s.j.job)
-	recurs := s.j.plan.At == 0 && s.j.plan.Rest == 0
 	exhausted := s.j.job.MaxRuns > 0 && s.old.Claimed >= uint64(s.j.job.MaxRuns)
-	if !edited || !recurs || exhausted || s.old.Mode != "enabled" || s.old.Cursor.IsZero() {
+	if !edited || s.j.plan.Rest > 0 || exhausted || s.old.Mode != "enabled" || s.old.Cursor.IsZero() {
 		return nil
 	}
 	return s.j.plan.fires(&s.j.job, s.old.Cursor, t)
