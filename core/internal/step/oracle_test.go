@@ -135,7 +135,7 @@ func (o *oracle) close(now clock.Micros, why string) error {
 // catchUp switches a job that is behind to its edited schedule sp. That happens once the old fire times
 // before the first of the new schedule are decided.
 func (o *oracle) catchUp(sp *jobdef.Spec, now clock.Micros) {
-	if sp == nil || o.mode != ModeEnabled || o.oldNext == 0 || sp.OneOff() != 0 || !o.reschedules(sp) {
+	if sp == nil || o.mode != ModeEnabled || o.oldNext == 0 || !o.reschedules(sp) {
 		return
 	}
 	edited := oracle{spec: sp, claimed: o.claimed}
