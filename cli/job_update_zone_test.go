@@ -24,7 +24,7 @@ func TestUpdateKeepsTheStartAndZoneOfASchedule(t *testing.T) {
 		{sprint, "--schedule|every 1h", "every 1h"},
 		{"every 1h from 2041-03-18T08:30:00Z", "--every|2h", "every 2h from 2041-03-18T08:30:00Z"},
 		{"cron 0 9 * * * Asia/Seoul", "--schedule|cron 0 8 * * *", "cron 0 8 * * * Asia/Seoul"},
-		{"cron 0 8 * * * Europe/Paris; " + sprint, "--tz|Asia/Seoul", "cron 0 8 * * * Asia/Seoul; every 2w from 2041-03-18 09:00 Asia/Seoul"},
+		{"cron 0 8 * * * Europe/Paris; " + sprint, "--tz|Asia/Seoul", `"cron 0 8 * * * Asia/Seoul; every 2w from 2041-03-18 09:00 Asia/Seoul"`},
 	} {
 		withFleet(t, 0, noWork, func(f *virtualFleet) {
 			f.runArgs(0, []string{"job", "add", "j", "--handler", "work", "--schedule", c.stored})
