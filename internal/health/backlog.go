@@ -176,6 +176,9 @@ func (c *Cluster) judgeWait(p *Problem, q *core.QueueStatus) *Problem {
 	default:
 		return nil
 	}
+	if o := c.missingWorker(job); o.Cause != "" {
+		p.Cause, p.Remedy = o.Cause, o.Remedy
+	}
 	return p
 }
 

@@ -98,11 +98,15 @@ func (x *Judge) delay(j *core.JobStatus) *Problem {
 	if j.Paused != nil || waitsForOwnRun(j) || !x.isOverdue(j) {
 		return nil
 	}
-	return &Problem{
+	p := &Problem{
 		Kind: JobOverdue, Severity: severeIf(!x.onlyLate(j)), Since: j.Due(j.Next),
 		Cause:  "a suitable pod is running, but no pod has claimed the trigger",
 		Remedy: Advise("start another pod, or raise --concurrency or --reserved-workers; if workers are free, check the pods' logs"),
 	}
+	if o := x.missingWorker(&j.Job); o.Cause != "" {
+		p.Cause, p.Remedy = o.Cause, o.Remedy
+	}
+	return p
 }
 
 // waitsForOwnRun reports whether a live run explains why the job's fire time is unclaimed. A manual run

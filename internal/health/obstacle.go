@@ -2,6 +2,7 @@ package health
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
@@ -63,7 +64,9 @@ func (x *Judge) Obstacles(w *Waiting) []Obstacle {
 	add(w.Run != nil && w.groupRateIsUsedUp(), Obstacle{Kind: ObstacleGroupRate})
 	add(w.Job.IsTask() && !x.QueueRate(queueOf(job)).IsZero() && !w.groupIsFull(), Obstacle{Kind: ObstacleQueueRate})
 	add(w.Run != nil && len(w.Group.Places) > 0, Obstacle{Kind: ObstacleGroupSlot})
-	add(x.lacksWorker(job), Obstacle{Kind: ObstacleNoWorker})
+	if x.lacksWorker(job) {
+		found = append(found, x.missingWorker(job))
+	}
 	return found
 }
 
@@ -99,6 +102,28 @@ func (x *Judge) lacksWorker(job *core.Job) bool {
 		full = true
 	}
 	return full
+}
+
+// missingWorker returns an [ObstacleNoWorker]. It has a cause only if all suitable pods are shutting
+// down, because more workers on those pods would not help.
+func (x *Judge) missingWorker(job *core.Job) Obstacle {
+	o := Obstacle{Kind: ObstacleNoWorker}
+	var names []string
+	for i := range x.Pods {
+		p := &x.Pods[i]
+		if !isLive(p, x.Now) || !p.CanRun(job) || p.EjectionFor(job) != nil {
+			continue
+		}
+		if !p.Draining {
+			return o
+		}
+		names = append(names, p.Name+" ("+plural(p.Running, "run")+" left)")
+	}
+	if len(names) > 0 {
+		o.Cause = "every suitable pod is shutting down and starts no new runs: " + strings.Join(names, ", ")
+		o.Remedy = Advise("start another pod, or let the remaining runs end so that the pod can be restarted")
+	}
+	return o
 }
 
 // Exists reports whether o is not the zero value.

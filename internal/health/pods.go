@@ -60,7 +60,7 @@ func (c *Cluster) podProblems() (found []Problem) {
 			found = append(found, c.silentPod(p))
 			continue
 		case p.Draining:
-			add(PodDraining, Notice, "it is draining: it hands its jobs over to the other pods", Advise("wait for its runs to end, after which it exits"))
+			found = append(found, c.drainingPod(p))
 		case p.Cordoned:
 			add(PodCordoned, Notice, "it is cordoned"+c.cordonReason(p)+", so it starts no runs",
 				Advise("once the pod is fit to work again, ", uncordonPod(p.Name)))
@@ -80,6 +80,21 @@ func (c *Cluster) podProblems() (found []Problem) {
 		}
 	}
 	return slices.Concat(found, c.clockProblems(), c.withEjectedPods(c.failingPods()))
+}
+
+// drainingPod names a run that no other pod would repeat, because the pod may wait for hours for it.
+func (c *Cluster) drainingPod(pod *core.Pod) Problem {
+	p := podProblem(PodDraining, Notice, pod, "it is shutting down and starts no new runs", Advise("wait for its runs to end, after which it exits"))
+	for i := range c.Jobs {
+		job := &c.Jobs[i]
+		at := slices.IndexFunc(job.Pending, func(r core.RunStatus) bool { return r.Session == pod.Session && r.State == core.RunStarted })
+		if at >= 0 && !job.Reruns() {
+			p.Cause += "; it waits for a run of " + job.ID + ", which cannot be repeated"
+			p.Remedy = Advise(p.Remedy, ", or cancel that run ", withCancelRun(job.ID, job.Pending[at].Fire))
+			break
+		}
+	}
+	return p
 }
 
 func (c *Cluster) cordonReason(pod *core.Pod) string {

@@ -60,7 +60,7 @@ func (f *Facts) waitsFor(o health.Obstacle) string {
 	case health.ObstacleGroupSlot:
 		return fmt.Sprintf("for a slot in concurrency group %s; %s", f.group.Name, f.slotHolders())
 	case health.ObstacleNoWorker:
-		return "for a worker; " + f.fullPods()
+		return "for a worker; " + f.fullPods(o)
 	}
 	return "for a pod to claim it"
 }
@@ -126,8 +126,8 @@ func (f *Facts) explainWorkers(e *Explanation, main health.Obstacle) {
 	if main.Exists() && main.Kind != health.ObstacleQueueRate {
 		return
 	}
-	if health.FindObstacle(f.obstacles(), health.ObstacleNoWorker).Exists() {
-		e.add("slots", "%s", f.fullPods())
+	if o := health.FindObstacle(f.obstacles(), health.ObstacleNoWorker); o.Exists() {
+		e.add("slots", "%s", f.fullPods(o))
 	}
 	f.explainContainment(e)
 }
@@ -155,12 +155,19 @@ func (f *Facts) waitReason() string {
 }
 
 // fullPods describes an obstacle of the kind [health.ObstacleNoWorker].
-func (f *Facts) fullPods() string {
+func (f *Facts) fullPods(o health.Obstacle) string {
+	if o.Cause != "" {
+		return o.String()
+	}
 	var full []string
 	lack := "no pod has a free worker: "
 	for _, p := range f.ablePods() {
 		if p.EjectionFor(&f.job.Job) != nil {
 			lack = "no healthy pod has a free worker: "
+			continue
+		}
+		if p.Draining {
+			full = append(full, p.Name+" (shutting down)")
 			continue
 		}
 		full = append(full, fmt.Sprintf("%s (%d of %d workers busy)", p.Name, p.Running, p.Slots))

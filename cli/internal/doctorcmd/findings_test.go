@@ -29,7 +29,7 @@ func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 	d.report(health.NewCluster(&core.Survey{Now: now, Pods: []core.Pod{pod, gone, leaving}, Jobs: []core.JobStatus{busy, late, later}}).Problems())
 	var text strings.Builder
 	d.table(&text)
-	for _, want := range []string{"ignore their cancellation and hold 2 workers", "pod p (s): all 4 workers are busy", "it has been silent for 1h0m0s: it has crashed", "it is draining", "2 jobs are overdue: a suitable pod is running, but no pod has claimed the trigger: late, later\n"} {
+	for _, want := range []string{"ignore their cancellation and hold 2 workers", "pod p (s): all 4 workers are busy", "it has been silent for 1h0m0s: it has crashed", "it is shutting down", "2 jobs are overdue: a suitable pod is running, but no pod has claimed the trigger: late, later\n"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in\n%s", want, text.String())
 		}
