@@ -17,9 +17,9 @@ var errStopped = errors.New("stopped")
 // be stopped together when ctx is done. A process group would not be enough, because commands such as
 // timeout create their own. It copies the session's output to out.
 //
-// A program may leave behind children that keep its output pipe open. These children do not affect
-// the result. runSession waits for them for at most grace plus one second, counted from the program's
-// exit or from the end of ctx, whichever is earlier.
+// A program may leave behind children that keep its output pipe open. These children affect the
+// result only if ctx ends and they are stopped. runSession waits for them for at most grace plus one
+// second, counted from the program's exit or from the end of ctx, whichever is earlier.
 //
 // The session is also killed if this process dies during the run. Otherwise the program would run
 // beside its own rerun, beside the job's next run, or beyond the limit of its concurrency group.
@@ -49,7 +49,11 @@ func waitSession(ctx context.Context, cmd *exec.Cmd, pipe *outputPipe, out io.Wr
 	stopped, since := ctx.Err() != nil, time.Now()
 	select {
 	case since = <-asked:
+		stopped = true
 	default:
+	}
+	if !stopped && wasKilled(cmd.ProcessState) { // it had no chance to end its children, which would run beside its retry
+		killSession(cmd.Process)
 	}
 	late := time.NewTimer(time.Until(since.Add(grace + time.Second)))
 	defer late.Stop()
@@ -62,7 +66,7 @@ func waitSession(ctx context.Context, cmd *exec.Cmd, pipe *outputPipe, out io.Wr
 	close(over)
 	<-ended
 	switch {
-	case stopped:
+	case stopped, len(asked) > 0: // the latter has stopped children that the program left at work
 		return errStopped
 	case errors.Is(err, exec.ErrWaitDelay): // a child left some input unread, which is not a failure
 		return nil

@@ -18,5 +18,7 @@ func stopSession(p *os.Process) { _ = p.Kill() } //nolint:errcheck // the proces
 
 func killSession(p *os.Process) { _ = p.Kill() } //nolint:errcheck // the process may already have exited
 
+func wasKilled(*os.ProcessState) bool { return false }
+
 // endedBySignal always returns false, because this platform has no signals.
 func endedBySignal(error) bool { return false }

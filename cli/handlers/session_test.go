@@ -66,8 +66,14 @@ func TestChildrenLeftBehindAreStopped(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- runSession(ctx, cmd, new(bytes.Buffer), time.Hour) }()
 	pid := child()
+	waitfor.Condition(t, "the program has exited", func() bool {
+		leader, err := syscall.Getpgid(pid)
+		return err == nil && syscall.Kill(leader, 0) != nil
+	})
 	cancel()
-	_ = waitfor.Value(t, "runSession returns", ended) // the program may exit before or after the cancellation
+	if err := waitfor.Value(t, "runSession returns", ended); !errors.Is(err, errStopped) {
+		t.Errorf("the result is %v, although the child's work was cut short", err)
+	}
 	waitfor.Condition(t, "the child has exited", func() bool { return gone(pid) })
 }
 

@@ -58,6 +58,9 @@ func groupsOf(session int) map[int]bool {
 	return groups
 }
 
+// wasKilled reports whether a signal has ended a process. state may be nil.
+func wasKilled(state *os.ProcessState) bool { return state != nil && !state.Exited() }
+
 // endedBySignal reports whether a program was ended by SIGTERM, SIGHUP or SIGINT. It also accepts
 // the shell convention of exiting with 128 plus the signal number.
 func endedBySignal(err error) bool {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -52,6 +54,27 @@ func TestCancellationKillsOtherProcessGroups(t *testing.T) {
 	pid := childOf(t, pipe)
 	cancel()
 	_ = waitfor.Value(t, "runSession returns", ended)
+	waitfor.Condition(t, "the child has exited", func() bool { return gone(pid) })
+}
+
+func TestKilledProgramLeavesNoChildren(t *testing.T) {
+	t.Parallel()
+	pipe := namedPipe(t)
+	ended := make(chan error, 1)
+	go func() {
+		ended <- runSession(t.Context(), exec.Command("sh", "-c", childUnder("timeout 600"), "sh", pipe), new(bytes.Buffer), time.Hour)
+	}()
+	pid := childOf(t, pipe)
+	leader, err := unix.Getsid(pid)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Kill(leader, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	if err := waitfor.Value(t, "runSession returns", ended); err == nil {
+		t.Error("the run has succeeded")
+	}
 	waitfor.Condition(t, "the child has exited", func() bool { return gone(pid) })
 }
 
