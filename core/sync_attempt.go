@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 	"github.com/belfry-io/belfry/internal/base/prunetext"
 )
 
@@ -158,7 +159,7 @@ func (a *syncAttempt) unchanged(ctx context.Context) ([]PutResult, error) {
 		a.progressed()
 		for i, req := range requests {
 			r := req.result(&page[i])
-			if r.Kind != PutSame || r.OldSource != a.name || req.spec.RemovedAt != 0 {
+			if r.Kind != PutSame || !jobsource.Matches(r.OldSource, a.name) || req.spec.RemovedAt != 0 {
 				return nil, nil
 			}
 			results = append(results, r)

@@ -37,11 +37,16 @@ func parseSource(source string) (file string, o origin) {
 // repositoryEnd follows the repository in a location.
 const repositoryEnd = "//"
 
-// otherRepositories reports whether two locations are known to be in different Git repositories.
-func otherRepositories(a, b string) bool {
-	a, _, inA := strings.Cut(a, repositoryEnd)
-	b, _, inB := strings.Cut(b, repositoryEnd)
-	return inA && inB && a != b
+// isOtherFile reports whether a location is known to belong to another file than f. It does if it is in
+// another Git repository, or if f's checkout still has a file there.
+func (f *stream) isOtherFile(location string) bool {
+	repository, path, inGit := strings.Cut(f.origin.location, repositoryEnd)
+	otherRepository, otherPath, otherInGit := strings.Cut(location, repositoryEnd)
+	if !inGit || !otherInGit || location == f.origin.location {
+		return false
+	}
+	_, err := os.Stat(strings.TrimSuffix(portable(f.path), path) + otherPath)
+	return repository != otherRepository || err == nil
 }
 
 // locate returns the location of a directory, given its absolute path. In a Git repository, that is
@@ -78,8 +83,11 @@ func gitConfig(root string) (config string, ok bool) {
 
 var remoteURL = regexp.MustCompile(`(?m)^\s*\[remote "(.*)"\][^\[]*?^\s*url\s*=\s*"?([^\s"?#]+)`)
 
-// remoteName returns the last two elements of the URL of the remote "origin", or else of the first
-// remote. They are the same for HTTPS and SSH, and contain no credentials.
+// remotePrefix matches what differs between a repository's HTTPS and SSH addresses: the scheme, the
+// credentials, the host and port, and the first element that Bitbucket and Azure add.
+var remotePrefix = regexp.MustCompile(`^(?:\w+://(?:.*@)?[^/]*/|[^/]*:)(?:scm/|v3/)?`)
+
+// remoteName returns the path in the URL of the remote "origin", or else of the first remote.
 func remoteName(config string) string {
 	var url string
 	for _, remote := range remoteURL.FindAllStringSubmatch(config, -1) {
@@ -87,8 +95,7 @@ func remoteName(config string) string {
 			url = remote[2]
 		}
 	}
-	url = strings.ToLower(url[strings.LastIndex(url, "@")+1:])
-	elements := strings.FieldsFunc(url, func(r rune) bool { return strings.ContainsRune(`/:\`, r) })
+	elements := strings.FieldsFunc(remotePrefix.ReplaceAllString(strings.ToLower(url), ""), func(r rune) bool { return r == '/' || r == '\\' })
 	elements = slices.DeleteFunc(elements, func(e string) bool { return e == "_git" || e == ".git" }) // Azure has _git for HTTPS only
-	return strings.TrimSuffix(strings.Join(elements[max(0, len(elements)-2):], "/"), ".git")
+	return strings.TrimSuffix(strings.Join(elements, "/"), ".git")
 }

@@ -7,19 +7,20 @@ import (
 )
 
 func TestRemoteName(t *testing.T) {
-	for _, url := range []string{
-		"https://github.com/Acme/shop",
-		"https://ci:se/cret@gitlab.example.com/acme/shop.git/",
-		"https://git.example.com/scm/acme/shop.git?token=secret",
-		"git@github.com:acme/shop.git",
-		"ssh://git@ssh.github.com:443/acme/shop.git",
-		"https://org@dev.azure.com/org/acme/_git/shop",
-		"git@ssh.dev.azure.com:v3/org/acme/shop",
-		"/srv/acme/shop/.git",
+	for url, want := range map[string]string{
+		"https://github.com/Acme/shop":                           "acme/shop",
+		"https://ci:se/cret@gitlab.example.com/acme/shop.git/":   "acme/shop",
+		"https://git.example.com/scm/acme/shop.git?token=secret": "acme/shop",
+		"git@github.com:acme/shop.git":                           "acme/shop",
+		"ssh://git@ssh.github.com:443/acme/shop.git":             "acme/shop",
+		"git@gitlab.example.com:corp/sales/ops/jobs.git":         "corp/sales/ops/jobs",
+		"https://org@dev.azure.com/org/acme/_git/shop":           "org/acme/shop",
+		"git@ssh.dev.azure.com:v3/org/acme/shop":                 "org/acme/shop",
+		"/srv/acme/shop/.git":                                    "srv/acme/shop",
 	} {
 		config := "[core]\n\tbare = false\n[remote \"fork\"]\n\turl = https://github.com/me/shop\n" +
 			"[remote \"origin\"]\r\n\tpushurl = other\r\n\turl = " + url + "\r\n[submodule \"lib\"]\n\turl = https://github.com/acme/lib\n"
-		if got := remoteName(config); got != "acme/shop" {
+		if got := remoteName(config); got != want {
 			t.Errorf("the name of %s is %q", url, got)
 		}
 	}

@@ -3,6 +3,7 @@ package jobsync
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
@@ -65,6 +66,9 @@ func (b *Batch) putPage(ctx context.Context, s client.Client, f *stream, page *j
 			r.Err = b.checkOwner(&r)
 		}
 		ch, rejection := file.describe(&r, b.Len)
+		if owner := b.uncertain[r.OldSource]; owner != nil && owner.file == f.source && rejection == nil {
+			ch.Note = strings.TrimPrefix(ch.Note+"; came from "+owner.File(), "; ")
+		}
 		b.noteLinks(&r, ch.Kind)
 		if err := report(ch, f.locate(rejection)); err != nil {
 			return err

@@ -140,7 +140,7 @@ func (r *Removal) add(job *core.JobStatus, f *stream) error {
 
 // is reports whether a stored source is an earlier import of f.
 func (f *stream) is(r *Removal) bool {
-	return f.source == r.file && !otherRepositories(f.origin.location, r.origin.location)
+	return f.source == r.file && !f.isOtherFile(r.origin.location)
 }
 
 // owns reports whether a stored source is a file of the batch, or was imported with one of its directories.

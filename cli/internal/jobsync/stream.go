@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
@@ -17,6 +18,7 @@ type stream struct {
 	*jobfile.Stream
 
 	displayName string
+	path        string     // absolute
 	source      string     // see [File.Source]
 	directory   *directory // see [input]
 	origin      origin     // [Batch.Scan] sets the directory's ID
@@ -28,6 +30,7 @@ type stream struct {
 // openStream validates a job file. The caller must call close.
 func openStream(ctx context.Context, env *cmdutil.Env, in input) (*stream, error) {
 	f := &stream{displayName: cmdutil.DisplayName(in.path), directory: in.directory, origin: origin{location: in.location}}
+	f.path, _ = filepath.Abs(in.path) // expand has reported any error
 	if err := f.open(ctx, env, in.path); err != nil {
 		f.close()
 		return nil, err

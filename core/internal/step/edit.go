@@ -62,6 +62,9 @@ func (s *stepper) put(event *Event) bool {
 		next = jobdef.NewSpec(j, s.nextRev())
 	}
 	next.Source, next.RemovedAt = event.Source.Name, event.Source.RemovedAt
+	if exists {
+		next.Source = jobsource.Update(s.spec.Source, next.Source)
+	}
 	next.Expires = true
 	next.KeyFire = s.inheritedKeyFire(next)
 	return s.define(next, event)
@@ -267,12 +270,13 @@ func (s *stepper) resumeAt(t clock.Micros) {
 // updateSource records which job file the definition comes from. It is called when a put changes
 // nothing else.
 func (s *stepper) updateSource(source *PutSource) {
-	unchanged := s.spec.Source == source.Name && s.spec.RemovedAt == source.RemovedAt
+	name := jobsource.Update(s.spec.Source, source.Name)
+	unchanged := s.spec.Source == name && s.spec.RemovedAt == source.RemovedAt
 	if source.Name == "" || unchanged {
 		return
 	}
 	next := s.spec.Revise(s.spec.Job, s.nextRev())
-	next.Source = source.Name
+	next.Source = name
 	next.KeyFire = s.spec.KeyFire
 	next.Expires = s.spec.Expires
 	s.redefine(next)

@@ -63,3 +63,12 @@ func File(source string) string {
 // Matches reports whether a stored source is the given one. A source without an origin matches
 // every origin.
 func Matches(stored, source string) bool { return stored == source || File(stored) == source }
+
+// Update returns the source that a job has after a put. A put that does not know where its file is, such
+// as a pod's, keeps the stored origin.
+func Update(stored, source string) string {
+	if Matches(stored, source) {
+		return stored
+	}
+	return source
+}
