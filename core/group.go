@@ -24,7 +24,7 @@ type GroupStatus struct {
 	// [Job.GroupRate].
 	Starts int `json:"starts,omitempty"`
 
-	// Rate is the lowest rate limit among the group's recent runs, which applies to all members.
+	// Rate is the rate limit with the fewest starts left, among those of the group's recent runs.
 	Rate Rate `json:"rate,omitzero"`
 
 	Overrides []Override `json:"overrides,omitempty"` // see [Maintenance.Overrides]
@@ -101,9 +101,9 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 		return fail(err)
 	}
 	status.Waiting += parked
-	status.Starts += group.Counted(maintenance.Overrides.OfGroup(name, now), now)
-	if status.Starts > 0 {
-		status.Rate = Rate(group.Shared.Rate)
+	starts, rate := group.Counted(maintenance.Overrides.OfGroup(name, now), now)
+	if status.Starts += starts; status.Starts > 0 {
+		status.Rate = Rate(rate)
 	}
 	return status, nil
 }

@@ -59,7 +59,7 @@ type Job struct {
 	// any time window, including retries. Runs over the limit wait. If GroupRate is set, the
 	// default of GroupLimit is 200.
 	//
-	// The lowest rate among the group's recent runs applies to all of its jobs and tasks, including
+	// The rates of the group's recent runs apply to all of its jobs and tasks, including
 	// those without GroupRate. Pods that run belfry 0.2.0 or earlier do not run these jobs.
 	GroupRate Rate `json:"group_rate,omitzero"`
 

@@ -36,7 +36,7 @@ func (w *Waiting) GroupRate() core.Rate {
 			return rate
 		}
 	}
-	return cmp.Or(w.Job.GroupRate, w.Group.Rate)
+	return cmp.Or(w.Group.Rate, w.Job.GroupRate)
 }
 
 func (w *Waiting) groupIsFull() bool {

@@ -122,19 +122,24 @@ func TestLowestGroupRateApplies(t *testing.T) {
 	})
 }
 
-// A lower rate with a larger burst must not lift a task's own rate.
-func TestOwnRateHoldsBesideALowerOne(t *testing.T) {
-	own := core.Rate{Starts: 2, Per: 10 * time.Second}
-	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
-		c.EnqueueMany(1, core.Task{Group: "crm", GroupRate: core.Rate{Starts: 10, Per: time.Hour}})
-		time.Sleep(5 * time.Second)
-		c.EnqueueMany(30, core.Task{Group: "crm", GroupRate: own})
-		time.Sleep(5 * time.Minute)
-		if n := len(c.Ran("")); n != 10 {
-			t.Errorf("%d tasks started, want 10", n)
-		}
-		checkRate(c, own)
-	})
+// One rate allows fewer starts, and the other a smaller burst. Both hold, whichever comes first.
+func TestAllGroupRatesHold(t *testing.T) {
+	burst, hourly := core.Rate{Starts: 2, Per: 10 * time.Second}, core.Rate{Starts: 10, Per: time.Hour}
+	for _, rates := range [][2]core.Rate{{burst, hourly}, {hourly, burst}} {
+		clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+			c.EnqueueMany(1, core.Task{Group: "crm", GroupRate: rates[0]})
+			time.Sleep(5 * time.Second)
+			c.EnqueueMany(30, core.Task{Group: "crm", GroupRate: rates[1]})
+			time.Sleep(5 * time.Minute)
+			if n := len(c.Ran("")); n != 10 {
+				t.Errorf("%v: %d tasks started, want 10", rates, n)
+			}
+			checkRate(c, burst)
+			if group, err := c.Client().Group(t.Context(), "crm"); err != nil || group.Rate != hourly || group.Starts != 10 {
+				t.Errorf("%v: the group has the status %+v, %v", rates, group, err)
+			}
+		})
+	}
 }
 
 func TestGroupRateOutlastsAHold(t *testing.T) {

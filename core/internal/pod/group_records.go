@@ -59,7 +59,7 @@ func (g *groupRecords) list(ctx context.Context, read storeio.ReadFunc[storetype
 			case err != nil: // left to a pod that can read it
 			case group.Member(g.member).Pod != "":
 				g.found(strings.TrimPrefix(page[i].Key, keyspace.GroupPrefix))
-			case !group.Shared.Rate.IsZero() && g.anyHold(): // the rate may apply to runs that are on hold
+			case len(group.Shared) > 0 && g.anyHold(): // the rates may apply to runs that are on hold
 			case group.Idle(g.client.Clock.StoreTime(), g.status.Liveness):
 				unused = append(unused, page[i])
 			}

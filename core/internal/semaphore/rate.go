@@ -17,7 +17,7 @@ type StartLogs struct {
 	Override StartLog `json:"override,omitzero"`
 	Replaced StartLog `json:"replaced,omitzero"` // for a suspended or replaced override with a longer window
 
-	Shared SharedRate `json:"shared,omitzero"`
+	Shared SharedRates `json:"rates,omitempty"`
 }
 
 // all returns the logs in the order that breaks ties in knownStarts.
@@ -43,11 +43,16 @@ func (logs *StartLogs) LogOf(limits *Limits) StartLog {
 	return logs.Starts
 }
 
-// Counted returns the number of logged starts that count towards the rate that is in effect.
-func (logs *StartLogs) Counted(o Override, now clock.Micros) int {
-	log := logs.LogOf(new(o.Apply(OwnLimits{Limit: 1})))
-	n, _ := log.Within(jobdef.Rate{Per: log.Window.Duration()}, now)
-	return n
+// Counted returns the number of logged starts that count towards the rate that is in effect. Unless that
+// is an override, it also returns the shared rate that has the fewest starts left.
+func (logs *StartLogs) Counted(o Override, now clock.Micros) (starts int, shared jobdef.Rate) {
+	limits := logs.Apply(o.Apply(OwnLimits{Limit: 1}), 0, now)
+	if !limits.RateOverridden {
+		shared = limits.Rate
+	}
+	log := logs.LogOf(&limits)
+	starts, _ = log.Within(jobdef.Rate{Per: cmp.Or(shared.Per, log.Window.Duration())}, now)
+	return starts, shared
 }
 
 // Advance returns the logs at now, with the new starts, and with the windows that the requests need.
@@ -61,8 +66,10 @@ func (logs *StartLogs) Advance(now clock.Micros, started StartCount, pending int
 	for i := range requests {
 		request := &requests[i]
 		if !request.RateOverridden {
-			shared := next.Shared.of(&request.Limits, request.Due, now)
-			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(max(request.Rate.Per, shared.Per)))
+			next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.Rate.Per))
+			for shared := range next.Shared.of(request.Limits, request.Due, now) {
+				next.Starts.Window = max(next.Starts.Window, clock.FromDuration(shared.Rate.Per))
+			}
 			continue
 		}
 		next.Starts.Window = max(next.Starts.Window, clock.FromDuration(request.OwnWindow))
@@ -115,12 +122,13 @@ func (logs *StartLogs) Merge(other *StartLogs) {
 	for i, log := range logs.all() {
 		*log = log.merge(*other.all()[i])
 	}
-	if other.Shared.Until > logs.Shared.Until {
-		logs.Shared = other.Shared
+	logs.Shared = slices.Clone(logs.Shared)
+	for _, rate := range other.Shared {
+		logs.Shared = logs.Shared.with(rate)
 	}
 }
 
-// Widens reports whether a window is longer than in the old logs, or the shared rate is another one.
+// Widens reports whether a window is longer than in the old logs, or the shared rates are other ones.
 // The old logs must then be replaced.
 func (logs *StartLogs) Widens(old *StartLogs) bool {
 	for i, log := range logs.all() {
@@ -128,7 +136,7 @@ func (logs *StartLogs) Widens(old *StartLogs) bool {
 			return true
 		}
 	}
-	return logs.Shared.Rate != old.Shared.Rate
+	return logs.Shared.differ(old.Shared)
 }
 
 // A StartLog is the sliding-window log of a group's rate limit. A logged time is never earlier than

@@ -145,7 +145,7 @@ func (group *State) settle(me *Member, requests []Request, now clock.Micros, ali
 // limit, the limit of every job that holds a slot, and the limit of every run that has waited
 // longer. The last condition prevents starvation of jobs with a lower limit.
 //
-// A request must also fit into its own rate and into the shared rate. A slot counts towards them from the
+// A request must also fit into its own rate and into the shared rates. A slot counts towards them from the
 // moment it is granted. It is logged as a start only when its pod reports that the handler has
 // started or never will, so a delay between the grant and the start cannot break the limit.
 func (group *State) Grant(me Member, requests []Request, now clock.Micros, alive func(session string) step.Liveness) (next State, granted []string) {

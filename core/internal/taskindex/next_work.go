@@ -95,10 +95,7 @@ func (x *Index) laneOpensAt(ctx context.Context, entry *step.LaneEntry, maintena
 
 	group, _ := semaphore.Decode(&recs[1]) // an unreadable record blocks nothing
 	limits := override.Apply(semaphore.OwnLimitsOf(&spec.Job))
-	at := group.FullUntil(group.Apply(limits, entry.At, x.now), x.now)
-	if !limits.Rate.IsZero() { // the shared rate may end before its window opens
-		at = max(group.FullUntil(limits, x.now), min(at, group.Shared.Until))
-	}
+	at := group.OpensAt(limits, entry.At, x.now)
 	if spec.Ordered {
 		at = max(at, state.ReadyAt())
 	}

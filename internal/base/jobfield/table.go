@@ -183,7 +183,7 @@ var table = []Section{
 		},
 		{
 			Name: "group_rate", Of: Jobs | Tasks, Label: "Group rate limit", Example: `"100/1m"`, Needs: "parking", RunWith: Copied,
-			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. The lowest rate among the group's recent runs applies to all of its jobs and tasks.",
+			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. The rates of the group's recent runs apply to all of its jobs and tasks.",
 			Default: "no limit",
 		},
 		{
