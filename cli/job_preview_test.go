@@ -13,7 +13,9 @@ import (
 func (f *virtualFleet) upcoming(command string) (times []string) {
 	f.t.Helper()
 	var out struct {
-		Times []struct{ UTC time.Time } `json:"next_times"`
+		Times []struct {
+			UTC time.Time `json:"utc"`
+		} `json:"next_times"`
 	}
 	if err := json.Unmarshal([]byte(f.run(0, command+" -o json")), &out); err != nil {
 		f.t.Fatal(err)

@@ -21,9 +21,8 @@ func childUnder(wrapper string) string {
 	return wrapper + ` sh -c 'trap "" TERM; echo $$ > "$1"; exec sleep 600' sh "$1" >/dev/null 2>&1 & wait`
 }
 
-func namedPipe(t *testing.T) string {
+func namedPipe(t *testing.T, path string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "pid")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +43,7 @@ func childOf(t *testing.T, pipe string) int {
 
 func TestCancellationKillsOtherProcessGroups(t *testing.T) {
 	t.Parallel()
-	pipe := namedPipe(t)
+	pipe := namedPipe(t, filepath.Join(t.TempDir(), "pid"))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
@@ -59,7 +58,7 @@ func TestCancellationKillsOtherProcessGroups(t *testing.T) {
 
 func TestKilledProgramLeavesNoChildren(t *testing.T) {
 	t.Parallel()
-	pipe := namedPipe(t)
+	pipe := namedPipe(t, filepath.Join(t.TempDir(), "pid"))
 	ended := make(chan error, 1)
 	go func() {
 		ended <- runSession(t.Context(), exec.Command("sh", "-c", childUnder("timeout 600"), "sh", pipe), new(bytes.Buffer), time.Hour)
@@ -81,14 +80,19 @@ func TestKilledProgramLeavesNoChildren(t *testing.T) {
 // TestProgramsDieWithTheirPod runs itself in another process, which acts as the pod.
 func TestProgramsDieWithTheirPod(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("TEST_PIPES") != "" {
-		runAsPod(t, filepath.SplitList(os.Getenv("TEST_PIPES")))
+	pipes := []string{"plain", "timed", "detached", "finished"}
+	if os.Getenv("TEST_AS_POD") != "" {
+		runAsPod(t, pipes)
 		return
 	}
 
-	pipes := []string{namedPipe(t), namedPipe(t), namedPipe(t), namedPipe(t)}
-	pod := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-	pod.Env = append(os.Environ(), "TEST_PIPES="+pipes[0]+":"+pipes[1]+":"+pipes[2]+":"+pipes[3])
+	dir := t.TempDir()
+	for i, name := range pipes {
+		pipes[i] = namedPipe(t, filepath.Join(dir, name))
+	}
+	pod := exec.CommandContext(t.Context(), "/proc/self/exe", "-test.run=^"+t.Name()+"$")
+	pod.Env = append(os.Environ(), "TEST_AS_POD=1")
+	pod.Dir = dir
 	if err := pod.Start(); err != nil {
 		t.Fatal(err)
 	}

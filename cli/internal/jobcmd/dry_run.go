@@ -1,7 +1,6 @@
 package jobcmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -66,8 +65,11 @@ func previewStatus(ctx context.Context, s client.Client, stored *core.JobStatus,
 		o.Source = stored.Source.Name // an update may change the job of any file
 	}
 	for r, err := range s.PutAll(ctx, []core.Job{*job}, o) {
-		if err = cmp.Or(err, r.Err); err != nil || r.Progress == nil {
+		if err != nil {
 			return nil, err
+		}
+		if r.Err != nil || r.Progress == nil {
+			return nil, r.Err
 		}
 		preview = &core.JobStatus{Job: *job, Next: r.Next, Progress: *r.Progress, Paused: stored.Paused}
 		// The run that waits for a slot in a group stands for the old next fire time.

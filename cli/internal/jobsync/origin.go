@@ -77,11 +77,11 @@ func gitConfig(root string) (config string, ok bool) {
 			gitDir = filepath.Join(root, gitDir)
 		}
 	}
-	text, _ := os.ReadFile(filepath.Join(gitDir, "config")) // without it, the repository has no remote
+	text, _ := os.ReadFile(filepath.Join(gitDir, "config")) //nolint:gosec // it is the user's own repository, which has no remote without this file
 	return string(text), true
 }
 
-var remoteURL = regexp.MustCompile(`(?m)^\s*\[remote "(.*)"\][^\[]*?^\s*url\s*=\s*"?([^\s"?#]+)`)
+var remoteURL = regexp.MustCompile(`(?m)^\s*\[remote "(.*)"\][^\[]*?\n\s*url\s*=\s*"?([^\s"?#]+)`)
 
 // remotePrefix matches what differs between a repository's HTTPS and SSH addresses: the scheme, the
 // credentials, the host and port, and the first element that Bitbucket and Azure add.

@@ -31,7 +31,7 @@ func TestLocate(t *testing.T) {
 	for path, text := range map[string]string{
 		"clone/.git/config": "[remote \"origin\"]\n\turl = git@github.com:acme/shop.git\n",
 		"clone/lib/.git":    "gitdir: ../.git/modules/lib\n",
-		"linked/.git":       "gitdir: " + filepath.Join(root, "clone/.git/worktrees/linked") + "\n",
+		"linked/.git":       "gitdir: " + filepath.Join(root, "clone", ".git", "worktrees", "linked") + "\n",
 		"relative/.git":     "gitdir: ../clone/.git/worktrees/relative\n",
 		"local/.git/config": "[core]\n",
 	} {
