@@ -80,7 +80,7 @@ func TestKilledProgramLeavesNoChildren(t *testing.T) {
 // TestProgramsDieWithTheirPod runs itself in another process, which acts as the pod.
 func TestProgramsDieWithTheirPod(t *testing.T) {
 	t.Parallel()
-	pipes := []string{"plain", "timed", "detached", "finished"}
+	pipes := []string{"plain", "timed", "detached", "finished", "ready"}
 	if os.Getenv("TEST_AS_POD") != "" {
 		runAsPod(t, pipes)
 		return
@@ -97,7 +97,7 @@ func TestProgramsDieWithTheirPod(t *testing.T) {
 		t.Fatal(err)
 	}
 	plain, timed, detached, finished := childOf(t, pipes[0]), childOf(t, pipes[1]), childOf(t, pipes[2]), childOf(t, pipes[3])
-	readPID(t, pipes[0]) // the pod is ready
+	readPID(t, pipes[4])
 	if err := pod.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func runAsPod(t *testing.T, pipes []string) {
 	waitfor.Condition(t, "the watchdog has exited", func() bool { return gone(first.Pid) })
 
 	run(`sleep 600 >/dev/null 2>&1 & echo $! > "$1"`, pipes[3])
-	if err := os.WriteFile(pipes[0], []byte("1\n"), 0o600); err != nil {
+	if err := os.WriteFile(pipes[4], []byte("1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(waitfor.Limit)
