@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
 // specFormat is the format number of the definitions that this build reads and writes. The number
@@ -24,6 +25,7 @@ type specJSON struct {
 	Format         int          `json:"fmt,omitempty"`
 	Rev            uint64       `json:"rev"`
 	Source         string       `json:"from,omitempty"`
+	Origin         string       `json:"origin,omitempty"` // the end of Spec.Source, which version 0.6.0 does not know
 	RemovedAt      clock.Micros `json:"out,omitempty"`
 	Expires        bool         `json:"passes,omitempty"` // set only for one-off jobs; see Spec.Expires
 	ExcludedDates  []string     `json:"off,omitempty"`    // excluded dates, copied from the job's calendars
@@ -43,7 +45,6 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 	spec = spec.AsStored()
 	v := specJSON{
 		Rev:            spec.Rev,
-		Source:         spec.Source,
 		RemovedAt:      spec.RemovedAt,
 		Expires:        spec.Expires && spec.Schedule.Fixed() != 0,
 		ExcludedDates:  spec.Schedule.Exclusions().Texts(),
@@ -51,6 +52,7 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 		KeyFire:        spec.KeyFire,
 		JobJSON:        spec.ToJSON(),
 	}
+	v.Source, v.Origin = jobsource.Split(spec.Source)
 	if spec.KeptFor() > OneOffRetention {
 		v.Expires = false // older pods would remove the job after a week
 	}
@@ -115,7 +117,7 @@ func (v *specJSON) spec(size int) (*Spec, error) {
 
 	s := newSpec(&job, v.Rev)
 	s.Needs = v.Needs
-	s.Source = v.Source
+	s.Source = jobsource.Join(v.Source, v.Origin)
 	s.RemovedAt = v.RemovedAt
 	s.DebouncedSince = v.DebouncedSince
 	s.KeyFire = v.KeyFire

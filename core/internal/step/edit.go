@@ -271,7 +271,8 @@ func (s *stepper) resumeAt(t clock.Micros) {
 // nothing else.
 func (s *stepper) updateSource(source *PutSource) {
 	name := jobsource.Update(s.spec.Source, source.Name)
-	unchanged := s.spec.Source == name && s.spec.RemovedAt == source.RemovedAt
+	addsLocation := s.spec.Source == jobsource.File(name) && !jobsource.InDirectory(name) // not worth rewriting every job after an upgrade
+	unchanged := (s.spec.Source == name || addsLocation) && s.spec.RemovedAt == source.RemovedAt
 	if source.Name == "" || unchanged {
 		return
 	}

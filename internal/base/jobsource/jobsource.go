@@ -5,8 +5,8 @@
 //   - the absolute path of a job file without a name
 //   - the result of [Anonymous], for a pod's job file that has neither
 //
-// If belfry job import has read the file from disk, the source ends with the file's origin. Only that
-// command interprets the origin.
+// If belfry job import has read the file from disk, the source ends with the file's origin. That is the
+// file's location, "#", and the ID of the directory with which it was imported, if any.
 package jobsource
 
 import (
@@ -58,6 +58,12 @@ func Split(source string) (file, origin string) {
 func File(source string) string {
 	file, _ := Split(source)
 	return file
+}
+
+// InDirectory reports whether a source's file was imported as part of a directory.
+func InDirectory(source string) bool {
+	_, origin := Split(source)
+	return origin != "" && !strings.HasSuffix(origin, "#")
 }
 
 // Matches reports whether a stored source is the given one. A source without an origin matches
