@@ -134,5 +134,5 @@ func runAsPod(t *testing.T, pipes []string) {
 	if err := os.WriteFile(pipes[4], []byte("1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(waitfor.Limit)
+	waitfor.Condition(t, "the test has killed this process", func() bool { return false })
 }

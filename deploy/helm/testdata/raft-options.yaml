@@ -9,7 +9,7 @@ jobs:
   content: |
     name: chart
     jobs:
-      - {id: hello, schedule: every 1h, handler: log, payload: "{{ not a template }}"}
+      - {id: hello, schedule: every 1h, handler: log, payload: {message: "{{ not a template }}"}}
 archive:
   location: s3://logs/belfry?endpoint=http://s3.example:9000&region=eu-west-1
   maxAge: 30d

@@ -8,4 +8,4 @@ metadata:
     app.kubernetes.io/name: belfry
     app.kubernetes.io/instance: "belfry"
 data:
-  "jobs.yaml": "name: chart\njobs:\n  - {id: hello, schedule: every 1h, handler: log, payload: \"{{ not a template }}\"}\n"
+  "jobs.yaml": "name: chart\njobs:\n  - {id: hello, schedule: every 1h, handler: log, payload: {message: \"{{ not a template }}\"}}\n"
