@@ -13,7 +13,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsource"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -73,8 +72,8 @@ func sourceOf(name, path string) (string, error) {
 const maxSource = 200
 
 // describe is like [File.ChangeOf] but adds notes for the user. total is the number of jobs in the
-// import.
-func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
+// import, and formerOwner names the file that the job has left, if any.
+func (f *File) describe(r *core.PutResult, total int, formerOwner string) (jobfile.Change, error) {
 	ch, err := f.ChangeOf(r)
 	if len(f.Progress[r.Job.ID].Skips) > 0 && ch.Kind == jobfile.Create && ch.Note == "" {
 		ch.Note = "with its skips"
@@ -83,8 +82,8 @@ func (f *File) describe(r *core.PutResult, total int) (jobfile.Change, error) {
 	if err == nil && ch.Note == "" && total <= output.MaxRows && newTiming {
 		ch.Note = jobtext.DescribeSchedule(r.Job, r.Next, time.Now())
 	}
-	if owner := jobsource.File(r.OldSource); err == nil && jobsource.IsOwner(owner) && owner != f.Source {
-		ch.Note = strings.TrimPrefix(ch.Note+"; came from "+owner, "; ")
+	if err == nil && formerOwner != "" {
+		ch.Note = strings.TrimPrefix(ch.Note+"; came from "+formerOwner, "; ")
 	}
 	if r.StaysPaused {
 		ch.Note = strings.TrimPrefix(ch.Note+"; stays paused, because a file never resumes a job; use belfry job resume", "; ")

@@ -15,7 +15,7 @@ import (
 // An input is a job file that the command line names, directly or through its directory.
 type input struct {
 	path      string
-	location  string     // see [origin]
+	location  string     // see [locate]
 	directory *directory // nil if the file itself was named
 }
 
@@ -27,7 +27,7 @@ type directory struct {
 
 // contains reports whether a stored source was last imported from a file below d.
 func (d *directory) contains(r *Removal) bool {
-	return strings.HasPrefix(r.origin.location, d.location) || strings.HasPrefix(r.file, d.path)
+	return strings.HasPrefix(r.origin.Location, d.location) || strings.HasPrefix(r.file, d.path)
 }
 
 // inputsOf returns the job files that the arguments name, and the errors of the other arguments. It

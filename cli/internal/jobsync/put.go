@@ -3,7 +3,6 @@ package jobsync
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
@@ -65,16 +64,24 @@ func (b *Batch) putPage(ctx context.Context, s client.Client, f *stream, page *j
 		if o.DryRun && r.Err == nil {
 			r.Err = b.checkOwner(&r)
 		}
-		ch, rejection := file.describe(&r, b.Len)
-		if owner := b.uncertain[r.OldSource]; owner != nil && owner.file == f.source && rejection == nil {
-			ch.Note = strings.TrimPrefix(ch.Note+"; came from "+owner.File(), "; ")
-		}
+		ch, rejection := file.describe(&r, b.Len, b.formerOwner(f, r.OldSource))
 		b.noteLinks(&r, ch.Kind)
 		if err := report(ch, f.locate(rejection)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// formerOwner names the stored source of a job of f. It returns "" if the job keeps its owner, or had none.
+func (b *Batch) formerOwner(f *stream, source string) string {
+	if file := jobsource.File(source); jobsource.IsOwner(file) && file != f.source {
+		return file
+	}
+	if owner := b.uncertain[source]; owner != nil && owner.file == f.source {
+		return owner.File()
+	}
+	return ""
 }
 
 // validJobs reports the jobs of f that can be rejected without a store, and returns the others.
@@ -108,7 +115,7 @@ func (b *Batch) checkOwner(r *core.PutResult) error {
 		return cmdutil.Usagef("job %q: the stored job has another definition and came from no job file; "+
 			"choose another ID, delete the stored job, or first import the file with the definition from belfry job export "+
 			`(standard input needs a top-level "name" for that)`, r.Job.ID)
-	case owner != nil && (changed || owner.partial):
+	case owner != nil && (changed || owner.hasUndefinedJob):
 		return cmdutil.Usagef("job %q: the job belongs to the job file %s; choose another ID, "+
 			"or, if you have moved or renamed that file, import it once with its jobs unchanged", r.Job.ID, owner.File())
 	}

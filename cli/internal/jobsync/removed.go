@@ -23,18 +23,18 @@ type Removal struct {
 	// its directories, but could also be someone else's. Its jobs are reported and left alone.
 	Uncertain bool
 
-	file    string // the source without its origin
-	origin  origin
-	heirs   []*stream // the files that define the source's other jobs
-	partial bool      // no file defines one of the jobs that the source still declares
+	file            string // the source without its origin
+	origin          jobsource.Origin
+	definedBy       []*stream // the files that define the source's other jobs
+	hasUndefinedJob bool      // no file defines one of the jobs that the source still declares
 }
 
 // File names the source in a message.
 func (r *Removal) File() string {
-	if !jobsource.IsName(r.file) || r.origin.location == "" {
+	if !jobsource.IsName(r.file) || r.origin.Location == "" {
 		return strconv.Quote(r.file)
 	}
-	return strconv.Quote(r.file) + " at " + r.origin.location
+	return strconv.Quote(r.file) + " at " + r.origin.Location
 }
 
 // Removals holds the results of [Batch.Scan]. The caller must call Close.
@@ -67,15 +67,16 @@ func (b *Batch) Scan(ctx context.Context, s client.JobReader, progressed func())
 	var removals Removals
 	b.uncertain = map[string]*Removal{}
 	for _, r := range stored {
-		if r.Uncertain = !b.owns(r); r.Uncertain && !b.mayOwn(r) && !moved[r.origin.directoryID] {
+		r.Uncertain = !b.owns(r)
+		if r.Uncertain && !b.mayOwn(r) && !moved[r.origin.DirectoryID] {
 			r.close()
 			continue
 		}
 		removals = append(removals, r)
-		if slices.ContainsFunc(r.heirs, func(f *stream) bool { return f.source != r.file }) { // servers of 0.6.0 reject TakeFrom
+		if slices.ContainsFunc(r.definedBy, func(f *stream) bool { return f.source != r.file }) { // servers of 0.6.0 reject TakeFrom
 			b.takeFrom = append(b.takeFrom, r.Source)
 		}
-		if r.Uncertain && len(r.heirs) > 0 {
+		if r.Uncertain && len(r.definedBy) > 0 {
 			b.uncertain[r.Source] = r
 		}
 	}
@@ -102,7 +103,8 @@ func (b *Batch) scan(ctx context.Context, s client.JobReader, progressed func())
 		r, seen := bySource[source]
 		if !seen {
 			r = &Removal{Source: source}
-			if r.file, r.origin = parseSource(source); b.mayOwn(r) || hasDirectory && r.origin.directoryID != "" {
+			r.file, r.origin = jobsource.Parse(source)
+			if b.mayOwn(r) || hasDirectory && r.origin.DirectoryID != "" {
 				stored = append(stored, r)
 			} else {
 				r = nil
@@ -124,12 +126,12 @@ func (b *Batch) scan(ctx context.Context, s client.JobReader, progressed func())
 func (r *Removal) add(job *core.JobStatus, f *stream) error {
 	declared := job.Source.Left.IsZero()
 	if f != nil { // a hash collision keeps a job and never deletes one
-		if declared && !slices.Contains(r.heirs, f) {
-			r.heirs = append(r.heirs, f)
+		if declared && !slices.Contains(r.definedBy, f) {
+			r.definedBy = append(r.definedBy, f)
 		}
 		return nil
 	}
-	r.partial = r.partial || declared
+	r.hasUndefinedJob = r.hasUndefinedJob || declared
 	if job.Paused != nil {
 		if err := r.Paused.Add(job.ID); err != nil {
 			return err
@@ -140,13 +142,13 @@ func (r *Removal) add(job *core.JobStatus, f *stream) error {
 
 // is reports whether a stored source is an earlier import of f.
 func (f *stream) is(r *Removal) bool {
-	return f.source == r.file && !f.isOtherFile(r.origin.location)
+	return f.source == r.file && !f.isOtherFile(r.origin.Location)
 }
 
 // owns reports whether a stored source is a file of the batch, or was imported with one of its directories.
 func (b *Batch) owns(r *Removal) bool {
 	return b.firstFile(func(f *stream) bool {
-		return f.is(r) || f.directory != nil && f.directory.contains(r) && f.origin.directoryID == r.origin.directoryID
+		return f.is(r) || f.directory != nil && f.directory.contains(r) && f.origin.DirectoryID == r.origin.DirectoryID
 	}) != nil
 }
 
@@ -161,11 +163,11 @@ func (b *Batch) mayOwn(r *Removal) bool {
 func (b *Batch) identifyDirectories(stored Removals) {
 	ids := map[*directory]string{}
 	for _, r := range stored {
-		for _, f := range r.heirs {
-			switch d, id := f.directory, r.origin.directoryID; {
+		for _, f := range r.definedBy {
+			switch d, id := f.directory, r.origin.DirectoryID; {
 			case id == "" || !f.is(r):
-			case d == nil && f.origin.location == r.origin.location: // imported alone, but still in its directory
-				f.origin.directoryID = id
+			case d == nil && f.origin.Location == r.origin.Location: // imported alone, but still in its directory
+				f.origin.DirectoryID = id
 			case d == nil || !d.contains(r):
 			case ids[d] == "" || ids[d] == id:
 				ids[d] = id
@@ -177,7 +179,7 @@ func (b *Batch) identifyDirectories(stored Removals) {
 	for _, f := range b.files {
 		if d := f.directory; d != nil {
 			ids[d] = cmp.Or(ids[d], newDirectoryID())
-			f.origin.directoryID = ids[d]
+			f.origin.DirectoryID = ids[d]
 		}
 	}
 }
@@ -189,10 +191,10 @@ func newDirectoryID() string { return rand.Text()[:10] }
 func movedDirectories(stored Removals) map[string]bool {
 	moved := map[string]bool{}
 	for _, r := range stored {
-		for _, f := range r.heirs {
+		for _, f := range r.definedBy {
 			sameFile := f.source == r.file || !jobsource.IsName(r.file) && filepath.Base(f.source) == filepath.Base(r.file)
-			if sameFile && f.directory != nil && !f.directory.contains(r) && r.origin.directoryID != "" {
-				moved[r.origin.directoryID] = true
+			if sameFile && f.directory != nil && !f.directory.contains(r) && r.origin.DirectoryID != "" {
+				moved[r.origin.DirectoryID] = true
 			}
 		}
 	}

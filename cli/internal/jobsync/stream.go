@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsource"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -18,10 +19,10 @@ type stream struct {
 	*jobfile.Stream
 
 	displayName string
-	path        string     // absolute
-	source      string     // see [File.Source]
-	directory   *directory // see [input]
-	origin      origin     // [Batch.Scan] sets the directory's ID
+	path        string           // absolute
+	source      string           // see [File.Source]
+	directory   *directory       // see [input]
+	origin      jobsource.Origin // [Batch.Scan] sets the directory's ID
 
 	file  *os.File
 	spool cmdutil.Spool // a copy of input that can be read only once
@@ -29,7 +30,7 @@ type stream struct {
 
 // openStream validates a job file. The caller must call close.
 func openStream(ctx context.Context, env *cmdutil.Env, in input) (*stream, error) {
-	f := &stream{displayName: cmdutil.DisplayName(in.path), directory: in.directory, origin: origin{location: in.location}}
+	f := &stream{displayName: cmdutil.DisplayName(in.path), directory: in.directory, origin: jobsource.Origin{Location: in.location}}
 	f.path, _ = filepath.Abs(in.path) // expand has reported any error
 	if err := f.open(ctx, env, in.path); err != nil {
 		f.close()

@@ -5,8 +5,7 @@
 //   - the absolute path of a job file without a name
 //   - the result of [Anonymous], for a pod's job file that has neither
 //
-// If belfry job import has read the file from disk, the source ends with the file's origin. That is the
-// file's location, "#", and the ID of the directory with which it was imported, if any.
+// If belfry job import has read the file from disk, the source ends with the file's [Origin].
 package jobsource
 
 import (
@@ -35,6 +34,30 @@ var absolutePath = regexp.MustCompile(`^(/|[A-Za-z]:\\|\\\\)`)
 // IsName reports whether a source is a name that its author chose.
 func IsName(source string) bool { return IsOwner(source) && !absolutePath.MatchString(source) }
 
+// An Origin records where a job file was imported from. It is stored with each of the file's jobs.
+type Origin struct {
+	Location string // the file's path, in its Git repository if it has one; empty for a pipe
+
+	// DirectoryID is shared by the files that were imported as one directory. The location alone would
+	// not identify a directory, because unrelated directories can be mounted at the same path.
+	DirectoryID string
+}
+
+// String returns the stored form of the origin.
+func (o Origin) String() string {
+	if o.Location == "" {
+		return ""
+	}
+	return o.Location + "#" + o.DirectoryID
+}
+
+// Parse splits a source into the file's name or path and its origin.
+func Parse(source string) (file string, o Origin) {
+	file, text := Split(source)
+	o.Location, o.DirectoryID, _ = strings.CutLast(text, "#")
+	return file, o
+}
+
 const originPrefix = " (imported from "
 
 // Join returns the source of a file with the given origin, which may be empty.
@@ -62,8 +85,8 @@ func File(source string) string {
 
 // InDirectory reports whether a source's file was imported as part of a directory.
 func InDirectory(source string) bool {
-	_, origin := Split(source)
-	return origin != "" && !strings.HasSuffix(origin, "#")
+	_, origin := Parse(source)
+	return origin.DirectoryID != ""
 }
 
 // Matches reports whether a stored source is the given one. A source without an origin matches

@@ -7,32 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
-
-// An origin records where a job file was imported from. It is stored with each of the file's jobs.
-type origin struct {
-	location string // see [locate]; empty for a pipe
-
-	// directoryID is shared by the files that were imported as one directory. The location alone would
-	// not identify a directory, because unrelated directories can be mounted at the same path.
-	directoryID string
-}
-
-func (o origin) String() string {
-	if o.location == "" {
-		return ""
-	}
-	return o.location + "#" + o.directoryID
-}
-
-// parseSource splits a stored source into the file's name or path and its origin.
-func parseSource(source string) (file string, o origin) {
-	file, text := jobsource.Split(source)
-	o.location, o.directoryID, _ = strings.CutLast(text, "#")
-	return file, o
-}
 
 // repositoryEnd follows the repository in a location.
 const repositoryEnd = "//"
@@ -40,9 +15,9 @@ const repositoryEnd = "//"
 // isOtherFile reports whether a location is known to belong to another file than f. It does if it is in
 // another Git repository, or if f's checkout still has a file there.
 func (f *stream) isOtherFile(location string) bool {
-	repository, path, inGit := strings.Cut(f.origin.location, repositoryEnd)
+	repository, path, inGit := strings.Cut(f.origin.Location, repositoryEnd)
 	otherRepository, otherPath, otherInGit := strings.Cut(location, repositoryEnd)
-	if !inGit || !otherInGit || location == f.origin.location {
+	if !inGit || !otherInGit || location == f.origin.Location {
 		return false
 	}
 	_, err := os.Stat(strings.TrimSuffix(portable(f.path), path) + otherPath)
