@@ -102,7 +102,8 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 	}
 	status.Waiting += parked
 	starts, rate := group.Counted(maintenance.Overrides.OfGroup(name, now), now)
-	if status.Starts += starts; status.Starts > 0 {
+	status.Starts += starts
+	if status.Starts > 0 {
 		status.Rate = Rate(rate)
 	}
 	return status, nil

@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 )
-
-// noJitter is the value of [Retry.Jitter] that switches jitter off.
-const noJitter = -1
 
 type plainTask Task
 
@@ -67,7 +65,7 @@ func (t *Task) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		Max:    valueOrNone(v.Retry.Max, NoTaskRetries),
 		Delay:  time.Duration(v.Retry.Delay),
 		Cap:    time.Duration(v.Retry.Cap),
-		Jitter: valueOrNone(v.Retry.Jitter, noJitter),
+		Jitter: valueOrNone(v.Retry.Jitter, jobfield.NoJitter),
 	}
 	t.Timeout = time.Duration(v.Timeout)
 	t.Retention = time.Duration(v.Retention)

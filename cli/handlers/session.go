@@ -66,7 +66,7 @@ func waitSession(ctx context.Context, cmd *exec.Cmd, pipe *outputPipe, out io.Wr
 	close(over)
 	<-ended
 	switch {
-	case stopped, len(asked) > 0: // the latter has stopped children that the program left at work
+	case stopped, len(asked) > 0: // ctx ended during the run, or while the program's children were still running
 		return errStopped
 	case errors.Is(err, exec.ErrWaitDelay): // a child left some input unread, which is not a failure
 		return nil

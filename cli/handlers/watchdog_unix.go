@@ -53,7 +53,8 @@ func prepareWatchdog() error {
 	w := &podWatchdog
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.send("check", 0); w.input != nil {
+	w.send("check", 0) // notices a watchdog that has been killed
+	if w.input != nil {
 		return nil
 	}
 

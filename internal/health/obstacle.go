@@ -84,6 +84,11 @@ func (x *Judge) waitsAsSuspect(job *core.Job, run *core.RunStatus) bool {
 	return run.Suspect && slices.ContainsFunc(AblePods(x.Pods, job, x.Now), declines)
 }
 
+// isSuitable reports whether a pod is live, can run the job, and has not been ejected for it.
+func (x *Judge) isSuitable(p *core.Pod, job *core.Job) bool {
+	return isLive(p, x.Now) && p.CanRun(job) && p.EjectionFor(job) == nil
+}
+
 // lacksWorker reports whether healthy pods can run the job, but each of them is full or draining.
 func (x *Judge) lacksWorker(job *core.Job) bool {
 	full := false
@@ -93,7 +98,7 @@ func (x *Judge) lacksWorker(job *core.Job) bool {
 		if full && !free { // saves a check of each pod for each job while a large fleet is busy
 			continue
 		}
-		if !isLive(p, x.Now) || !p.CanRun(job) || p.EjectionFor(job) != nil {
+		if !x.isSuitable(p, job) {
 			continue
 		}
 		if free {
@@ -111,7 +116,7 @@ func (x *Judge) missingWorker(job *core.Job) Obstacle {
 	var names []string
 	for i := range x.Pods {
 		p := &x.Pods[i]
-		if !isLive(p, x.Now) || !p.CanRun(job) || p.EjectionFor(job) != nil {
+		if !x.isSuitable(p, job) {
 			continue
 		}
 		if !p.Draining {

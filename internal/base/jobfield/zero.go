@@ -5,8 +5,8 @@ import "reflect"
 // RetryJitter is the name of the only field of a job whose 0 is stored as another value.
 const RetryJitter = "retry.jitter"
 
-// noJitter is the stored value of [RetryJitter] that switches jitter off.
-const noJitter = -1
+// NoJitter is the stored value of [RetryJitter] that switches jitter off.
+const NoJitter = -1
 
 // ZeroProblem describes the error for which [Field.ApplyZero] returns the remedy.
 const ZeroProblem = "the value is zero"
@@ -25,7 +25,7 @@ func (f *Field) ApplyZero(job any) (remedy string) {
 		return ""
 	}
 	if f.Name == RetryJitter {
-		v.SetFloat(noJitter)
+		v.SetFloat(NoJitter)
 	}
 	return f.Zero
 }
