@@ -135,10 +135,13 @@ test-system: setup $(GOTESTSUM) ## CI tier: the other packages, such as the CLI,
 test-release: ## the whole release tier; needs root and a Docker Engine
 	@.ci/release
 
+# This test measures memory. With the race detector, it would use up most of its package's timeout.
+HEAP_TEST := ^TestRelease_HeapOfAMillionTasks
+
 .PHONY: test-topologies
 test-topologies: $(GOTESTSUM) ## release tier: other server versions and topologies, with the race detector
 	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -race -p 2 $(RELEASE_RACED)
+	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(HEAP_TEST)' -race -p 2 $(RELEASE_RACED)
 
 .PHONY: test-heavy
 test-heavy: $(GOTESTSUM) ## release tier: the tests that only `make short` runs in the CI tier, shuffled and, if concurrent, with the race detector
@@ -159,6 +162,7 @@ test-week: ## release tier: a simulated week of normal operation raises no alert
 .PHONY: test-long
 test-long: setup $(GOTESTSUM) ## release tier: the other long and large tests of the root module
 	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(WEEK_TEST)' -p 2 $$(grep -vxF $(RELEASE_RACED:%=-e %) <<<"$(call packages-with,.,TestRelease_)")
+	go test -vet=off $(HANG_TIMEOUT) ./backend/raft -run '$(HEAP_TEST)' | $(FAIL_WITHOUT_TESTS)
 
 .PHONY: test-faults
 test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and the data of older releases, on real processes
