@@ -6,8 +6,8 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-// TestBaseline checks the documented interfaces of the latest release, and a rolling upgrade from it.
-func TestBaseline(t *testing.T) {
+// TestRelease_Baseline checks the documented interfaces of the latest release, and a rolling upgrade from it.
+func TestRelease_Baseline(t *testing.T) {
 	t.Parallel()
 	commit := baseline()
 	runChecks(t, proctest.BuildReleased(t, commit), proctest.BuildBelfry(t), map[string]check{
@@ -18,29 +18,23 @@ func TestBaseline(t *testing.T) {
 		"remote-outputs": testRemoteOutputs,
 		"remote-values":  testRemoteValues,
 
-		"rolling-upgrade":     storeCheck(testUpgrade).on(commit, upgradePods, backends...),
-		"mixed-fleet":         storeCheck(testFleet).on(commit, fleetPods, backends...),
-		"mixed-features":      testMixedFeatures,
-		"mixed-operations":    testMixedOperations,
-		"mixed-lanes-level-1": storeCheck(testMixedLanes).at(1).on(commit, 1, "redis"),
-		"mixed-lanes-level-2": storeCheck(testMixedLanes).at(2).on(commit, 1, "redis"),
-		"mixed-overrides":     storeCheck(testMixedOverrides).at(2).on(commit, 1, "redis"),
-		"mixed-archive":       testMixedArchive,
-		"mixed-secrets":       testMixedSecrets,
-		"mixed-declarations":  testMixedDeclarations,
-		"downgraded-lanes":    testDowngradedLanes,
-		"repeated-put":        testRepeatedPut,
-		"progress":            testProgress,
-		"failure-streak":      testFailureStreak,
-	})
-}
+		"rolling-upgrade-level-1": testUpgrade(1).on(commit, upgradePods, backends...),
+		"rolling-upgrade-level-2": testUpgrade(2).on(commit, upgradePods, backends...),
 
-// TestRelease_Baseline runs the checks of the latest release that the CI tier has no time for.
-func TestRelease_Baseline(t *testing.T) {
-	t.Parallel()
-	commit := baseline()
-	runChecks(t, proctest.BuildReleased(t, commit), proctest.BuildBelfry(t), map[string]check{
+		"mixed-fleet":             storeCheck(testFleet).on(commit, fleetPods, backends...),
+		"mixed-features":          testMixedFeatures,
+		"mixed-operations":        testMixedOperations,
+		"mixed-lanes-level-1":     storeCheck(testMixedLanes).at(1).on(commit, 1, "redis"),
+		"mixed-lanes-level-2":     storeCheck(testMixedLanes).at(2).on(commit, 1, "redis"),
 		"mixed-overrides-level-1": storeCheck(testMixedOverrides).at(1).on(commit, 1, "redis"),
+		"mixed-overrides-level-2": storeCheck(testMixedOverrides).at(2).on(commit, 1, "redis"),
 		"mixed-roster":            testMixedRoster,
+		"mixed-archive":           testMixedArchive,
+		"mixed-secrets":           testMixedSecrets,
+		"mixed-declarations":      testMixedDeclarations,
+		"downgraded-lanes":        testDowngradedLanes,
+		"repeated-put":            testRepeatedPut,
+		"progress":                testProgress,
+		"failure-streak":          testFailureStreak,
 	})
 }

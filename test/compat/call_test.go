@@ -35,7 +35,7 @@ func call(t *testing.T, bin, dir, backend, line string) result {
 	t.Helper()
 	cmd := exec.Command(bin, withoutTimeout(words(line))...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "BELFRY_BACKEND="+backend, "BELFRY_TOKEN=", "BELFRY_ARCHIVE=")
+	cmd.Env = append(os.Environ(), "BELFRY_BACKEND="+backend, "BELFRY_ARCHIVE=")
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err := cmd.Run()

@@ -1,7 +1,7 @@
 // Package compat tests the promises of docs/operations/compatibility.md. The tests build the releases
 // from the git history.
 //
-// The latest release is the baseline. TestBaseline checks that the Go names, commands, flags, JSON
+// The latest release is the baseline. TestRelease_Baseline checks that the Go names, commands, flags, JSON
 // fields, routes and metrics that it documents still exist, and that a rolling upgrade from it works
 // on each backend. breaks_test.go lists the deliberate exceptions.
 //

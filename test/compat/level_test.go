@@ -41,16 +41,7 @@ func testFinishUpgrade(t *testing.T, released, current string) {
 	x.do(current, "maintenance resume --queue held")
 	p.await(40)
 
-	groups := p.stop()
-	for _, ids := range groups {
-		for _, id := range ids {
-			want[id] = 1
-		}
-	}
-	x.expect(want)
-	for _, ids := range groups {
-		x.expectOrder(ids...)
-	}
+	p.verify(want)
 }
 
 // enqueueGroups enqueues n tasks in 50 groups, and returns the executions to expect.
@@ -66,49 +57,6 @@ func (x *scenario) enqueueGroups(bin, queue string, n int) map[string]int {
 	write(x.t, filepath.Join(x.dir, "tasks.jsonl"), lines.String())
 	x.do(bin, "task enqueue --file DIR/tasks.jsonl")
 	return want
-}
-
-// A producer enqueues ordered tasks one after another, in two groups of each queue.
-type producer struct {
-	cancel   context.CancelFunc
-	enqueued chan struct{} // closed at the end
-	groups   [4][]string
-}
-
-func (x *scenario) startProducer(bin string) *producer {
-	ctx, cancel := context.WithCancel(x.t.Context())
-	p := &producer{cancel: cancel, enqueued: make(chan struct{})}
-	x.t.Cleanup(func() { p.stop() })
-	go func() {
-		defer close(p.enqueued)
-		for i := 0; ctx.Err() == nil; i++ {
-			id, group := fmt.Sprint("ordered", 99999-i), i%len(p.groups) // the IDs sort against the order
-			queue := []string{"default", "held"}[group%2]
-			x.do(bin, fmt.Sprintf("task enqueue --id %s --queue %s --group g%d --ordered -- sh DIR/program", id, queue, group))
-			p.groups[group] = append(p.groups[group], "exec~"+id)
-			select {
-			case p.enqueued <- struct{}{}:
-			default:
-			}
-		}
-	}()
-	return p
-}
-
-// await waits for n more tasks.
-func (p *producer) await(n int) {
-	for range n {
-		<-p.enqueued
-	}
-}
-
-// stop returns the IDs of each group's tasks in their order.
-func (p *producer) stop() [4][]string {
-	p.cancel()
-	for open := true; open; {
-		_, open = <-p.enqueued
-	}
-	return p.groups
 }
 
 // killMidway runs "upgrade finish" through a proxy, and sends it SIGKILL when Redis replies that it

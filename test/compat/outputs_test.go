@@ -154,7 +154,6 @@ groups clear acme -o json
 groups clear acme
 queues clear none -o json
 task delete --group acme --erase-errors --yes -o json
-upgrade undo -o json
 upgrade status -o json
 upgrade finish -o json
 `

@@ -47,10 +47,12 @@ type scenario struct {
 
 // program is a shell script that logs each execution. With the argument "hold", it then blocks
 // while a file of that name exists. With the argument "fail", it fails while such a file exists.
+// With the arguments "alone GROUP", it logs an overlap if another program of that group is running.
 const program = `cd "$(dirname "$0")"
 echo "$BELFRY_JOB" >>executions
 while [ "$1" = hold ] && [ -e hold ]; do sleep 0.2; done
 if [ "$1" = fail ] && [ -e fail ]; then echo broken >&2; exit 3; fi
+if [ "$1" = alone ]; then mkdir "busy-$2" && sleep 0.02 && rmdir "busy-$2" || echo "overlap-in-$2" >>executions; fi
 `
 
 func newScenario(t *testing.T, s store) *scenario {

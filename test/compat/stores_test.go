@@ -65,24 +65,24 @@ func raftStore(t *testing.T, pods int) store {
 // A storeCheck is a [check] that works with any backend.
 type storeCheck func(t *testing.T, s store, released, current string)
 
-// at returns a check that runs c on a store at level 1 or 2. The store must still have that level
-// afterwards, so on Raft c must leave its only pod running.
+// at returns a check that runs c on a store that the release has brought to level 1 or 2.
 func (c storeCheck) at(level int) storeCheck {
 	return func(t *testing.T, s store, released, current string) {
-		x := newScenario(t, s)
-		switch {
-		case level == 2: // an empty store starts there
-		case s.kind == "raft": // the store is unavailable without a pod
-			p := startServing(t, released, s, "idle", "--queues", "none")
-			x.do(released, "upgrade undo")
-			stop(p)
-		default:
-			x.do(released, "upgrade undo")
-		}
+		p := startServing(t, released, s, "idle", "--queues", "none") // Raft is unavailable without a pod
+		newScenario(t, s).setLevel(released, level)
+		stop(p)
 		c(t, s, released, current)
-		if got := x.field(current, "upgrade status", "level"); got != float64(level) {
-			t.Errorf("the store has level %v, want %d", got, level)
-		}
+	}
+}
+
+// setLevel brings a new store of the release, which has level 2, to the given level.
+func (x *scenario) setLevel(released string, level int) {
+	x.t.Helper()
+	if level == 1 {
+		x.do(released, "upgrade undo")
+	}
+	if got := x.field(released, "upgrade status", "level"); got != float64(level) {
+		x.t.Fatalf("the store has level %v, want %d", got, level)
 	}
 }
 

@@ -49,7 +49,7 @@ func startWorkload(t *testing.T, s store, current, jobs string, bins ...string) 
 func (w *workload) start(bin string, index int, name string, args ...string) *proctest.Pod {
 	w.t.Helper()
 	limit := waitfor.Limit.String()
-	args = append([]string{"--backend", w.s.pod(index), "--evidence", w.log, "--wait", limit, "--session-ttl", limit}, args...)
+	args = append([]string{"--backend", w.s.pod(index), "--evidence", w.log, "--wait", limit, "--session-ttl", limit, "--queues", "default,held"}, args...)
 	return proctest.StartPod(w.t, bin, fmt.Sprintf("%s-%d", name, index), args...)
 }
 
