@@ -46,7 +46,7 @@ func variants(handler string, ofJobs bool) iter.Seq[string] {
 		if !yield(handler) {
 			return
 		}
-		for _, f := range listedFeatures() {
+		for _, f := range features {
 			applies := f.appliesToTasksOf(handler) || ofJobs && f.appliesTo(handler)
 			if applies && !yield(qualify(handler, f.name)) {
 				return
@@ -66,7 +66,7 @@ func WithCapabilities(handlers []string) []string {
 	if slices.Contains(handlers, httpHandler) {
 		all = append(all, httpOptionsHandler)
 	}
-	for _, f := range listedFeatures() {
+	for _, f := range features {
 		for _, handler := range handlers {
 			if f.appliesToTasksOf(handler) {
 				all = append(all, qualify(handler, f.name))

@@ -32,11 +32,11 @@ type specJSON struct {
 	DebouncedSince clock.Micros `json:"first,omitempty"`
 	KeyFire        clock.Micros `json:"key_fire,omitempty"`
 	JobJSON
-	Newer  *newerJSON  `json:"newer,omitempty"`  // set if version 0.1.0 must not run the job
-	Timing *timingJSON `json:"timing,omitempty"` // set if versions 0.2.0 and 0.3.0 must not read the job
+	Newer  *newerJSON  `json:"newer,omitempty"`  // see reveal and markLinks
+	Timing *timingJSON `json:"timing,omitempty"` // see reveal
 
-	Needs       []string `json:"needs,omitempty"`     // see Spec.Needs
-	HiddenDates []string `json:"needs_off,omitempty"` // the real excluded dates if Needs is set
+	Needs      []string `json:"needs,omitempty"`     // see Spec.Needs
+	NeedsDates []string `json:"needs_off,omitempty"` // replaces ExcludedDates if Needs is set
 }
 
 // EncodeSpec returns the JSON form of spec. It fails only for a payload or schedule that Validate
@@ -54,18 +54,39 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 	}
 	v.Source, v.Origin = jobsource.Split(spec.Source)
 	if spec.KeptFor() > OneOffRetention {
-		v.Expires = false // older pods would remove the job after a week
+		v.Expires = false // the retention implies it
 	}
 	if spec.Schedule == schedule.Manual() {
 		v.Expires = false
 		v.Schedule = schedule.StoredManual()
 	}
-	v.hide(spec)
+	v.setNeeds(spec.Needs)
+	v.markLinks()
 	b, err := format.Marshal(v)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the definition of job %s: %w", spec.ID, err)
 	}
 	return b, nil
+}
+
+// setNeeds stores the features that the definition needs. The qualified handler names them to a build
+// that decodes only a part of the definition; see SalvageSpec and FactsOf. Version 0.6.0 reads the
+// excluded dates of such a definition only from "needs_off".
+func (v *specJSON) setNeeds(needs []string) {
+	if len(needs) == 0 {
+		return
+	}
+	v.Needs = needs
+	v.Handler = qualify(v.Handler, needs...)
+	v.NeedsDates, v.ExcludedDates = v.ExcludedDates, nil
+}
+
+// markLinks repeats the handler in "newer" if the job has a group, downstream jobs or a pod selector.
+// A migration by version 0.6.0 reads those fields only from a definition that has this one.
+func (v *specJSON) markLinks() {
+	if job := (*Job)(&v.plainJob); job.Group != "" || job.EveryPod != "" || job.HasDownstream() {
+		v.Newer = &newerJSON{Handler: v.Handler}
+	}
 }
 
 // DecodeSpec decodes the result of EncodeSpec. It ignores unknown fields. It returns

@@ -111,7 +111,7 @@ func CompactOf(stored []byte) ([]byte, bool) {
 	if err != nil {
 		return nil, false
 	}
-	if again, err := EncodeSpec(spec); err != nil || !bytes.Equal(again, stored) {
+	if again, err := EncodeSpec(spec); err != nil || !bytes.Equal(again, stored) && !bytes.Equal(again, undisguised(stored)) {
 		return nil, false
 	}
 	return EncodeCompact(spec)

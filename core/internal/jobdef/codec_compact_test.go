@@ -97,7 +97,7 @@ func TestOtherDefinitionsStayJSON(t *testing.T) {
 		"field":        func(s *Spec) { s.Keep = 1 },
 		"nested field": func(s *Spec) { s.Misfire.Limit = 1 },
 		"feature":      func(s *Spec) { s.Needs = []string{"literal-body"} },
-		"debounced":    func(s *Spec) { s.DebouncedSince = 1 }, // an older client must be able to debounce it again
+		"debounced":    func(s *Spec) { s.DebouncedSince = 1 },
 	} {
 		spec := usualTask()
 		change(spec)

@@ -17,6 +17,7 @@ import (
 // previous task. The zero value is ready to use.
 type Decoder struct {
 	previous *Spec
+	handler  []byte // the stored handler of previous
 	options  []byte // the stored fields of previous that follow its schedule
 }
 
@@ -27,7 +28,7 @@ func (d *Decoder) Decode(rec *storetype.Record) (*Spec, error) {
 		return DecodeRecord(rec)
 	}
 	own, options, isTask := splitTask(b)
-	if isTask && d.previous != nil && bytes.Equal(options, d.options) {
+	if isTask && d.resembles(&own, options) {
 		spec := *d.previous
 		spec.Rev = own.rev
 		spec.ID = own.id
@@ -42,15 +43,24 @@ func (d *Decoder) Decode(rec *storetype.Record) (*Spec, error) {
 	spec, err := DecodeSpec(b)
 	if isTask && err == nil {
 		d.previous = spec
+		d.handler = own.handler
 		d.options = options
 	}
 	return spec, err
 }
 
-// taskFields holds the fields that differ between similar tasks.
+// resembles reports whether a task has the handler and the options of the previous one. The ID counts
+// too, because it supplies the handler if the stored name is empty.
+func (d *Decoder) resembles(own *taskFields, options []byte) bool {
+	handler, _, _ := strings.Cut(own.id, keyspace.TaskMark)
+	return d.previous != nil && d.previous.Handler == handler && bytes.Equal(own.handler, d.handler) && bytes.Equal(options, d.options)
+}
+
+// taskFields holds the first fields of a stored task.
 type taskFields struct {
 	rev      uint64
 	id       string
+	handler  []byte
 	payload  Payload
 	schedule schedule.Schedule
 }
@@ -75,9 +85,10 @@ func splitTask(b []byte) (own taskFields, rest []byte, ok bool) {
 		return own, nil, false
 	}
 	own.id = d.Text()
-	if !strings.Contains(own.id, keyspace.TaskMark) || string(next()) != "handler" || string(d.Quoted()) != newerHandler {
+	if !strings.Contains(own.id, keyspace.TaskMark) || string(next()) != "handler" {
 		return own, nil, false
 	}
+	own.handler = d.Quoted()
 
 	name := next()
 	if string(name) == "payload" && own.payload.UnmarshalJSON(d.Raw()) == nil {

@@ -15,6 +15,7 @@ func FuzzDecoder(f *testing.F) {
 	f.Add("é&", []byte{0xff}, uint32(1<<31), 0)
 	f.Add("x", []byte(nil), uint32(7), 0)
 	f.Add("y", []byte("null"), uint32(7), 3)
+	f.Add("z", []byte("1"), uint32(7), -1)
 	f.Fuzz(func(t *testing.T, id string, payload []byte, seconds uint32, priority int) {
 		first := Job{ID: "send~1", Handler: "send", Payload: JSON(1), Schedule: schedule.At(time.Unix(9, 0)), Retention: time.Hour}
 		second := first
@@ -22,6 +23,9 @@ func FuzzDecoder(f *testing.F) {
 		second.Payload = Bytes(payload)
 		second.Schedule = schedule.At(time.Unix(int64(seconds)+1, 0))
 		second.Priority = priority
+		if priority < 0 {
+			second.Priority, second.Handler = 0, "other"
+		}
 
 		var decoder Decoder
 		for _, spec := range []*Spec{NewSpec(first, 1), NewSpec(second, 2)} {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/errs"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 )
 
@@ -54,29 +53,6 @@ func TestSpecPayloads(t *testing.T) {
 	}
 }
 
-// TestSpecForNewerPods checks that version 0.1.0 sees the placeholder handler in a hidden
-// definition, and that this build sees the real handler.
-func TestSpecForNewerPods(t *testing.T) {
-	for _, handler := range []string{"", "send"} {
-		s := NewSpec(Job{ID: "a", Handler: handler, Schedule: schedule.Every(time.Hour)}, 7)
-		v := specJSON{Rev: s.Rev, JobJSON: s.ToJSON()}
-		v.hideHandler()
-		b := format.MarshalPlain(v)
-		var old JobJSON
-		if err := json.Unmarshal(b, &old); err != nil || old.Handler != newerHandler {
-			t.Errorf("version 0.1.0 would read the handler %q: %v", old.Handler, err)
-		}
-		got, err := DecodeSpec(b)
-		if err != nil || !got.Equal(&s.Job) {
-			t.Errorf("got %+v, %v", got, err)
-		}
-	}
-	lost := `{"rev":1,"id":"a","schedule":"every 1h","handler":"newer pods only"}`
-	if _, err := DecodeSpec([]byte(lost)); err == nil || !strings.Contains(err.Error(), "save the job's full definition again") {
-		t.Errorf("definition rewritten by version 0.1.0: got error %v", err)
-	}
-}
-
 func TestSpecRefused(t *testing.T) {
 	for _, c := range []struct{ in, want string }{
 		{``, "cannot decode the job's definition: unexpected end of JSON input"},
@@ -103,27 +79,8 @@ func TestSpecRefused(t *testing.T) {
 	}
 }
 
-// TestSecretsNeedNewerPods checks that a "secrets" field hides a job from older pods only if the
-// job uses the built-in exec or http handler.
-func TestSecretsNeedNewerPods(t *testing.T) {
-	for _, c := range []struct {
-		handler, payload string
-		want             bool
-	}{
-		{"exec", `{"argv":["x"],"secrets":{"a":"env:A"}}`, true},
-		{"http", `{ "secrets": {"a": "env:A"} }`, true},
-		{"exec", `{"argv":["secrets"]}`, false},
-		{"mine", `{"secrets":{}}`, false},
-	} {
-		j := Job{ID: "j", Handler: c.handler, Payload: Bytes([]byte(c.payload)), Schedule: schedule.Manual()}
-		if got := NewSpec(j, 1).oldestGeneration() > version1; got != c.want {
-			t.Errorf("%s %s: %t, want %t", c.handler, c.payload, got, c.want)
-		}
-	}
-}
-
 // TestManualIsStored checks that a manual schedule is stored as a one-off at the maximum fire time,
-// which older pods can parse, and is decoded as a manual schedule again.
+// and is decoded as a manual schedule again.
 func TestManualIsStored(t *testing.T) {
 	s := NewSpec(Job{ID: "j", Schedule: schedule.Manual()}, 1)
 	b, err := EncodeSpec(s)
@@ -164,7 +121,7 @@ func TestExcludedDatesAreStored(t *testing.T) {
 }
 
 // TestHashRangeWrapsAround checks that an H range across midnight resolves normally and is stored
-// in a form that older versions can parse.
+// in its resolved form.
 func TestHashRangeWrapsAround(t *testing.T) {
 	hours := map[int]int{}
 	for i := range 200 {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,9 +14,6 @@ import (
 )
 
 func TestFeatureTable(t *testing.T) {
-	if !slices.IsSortedFunc(features, func(a, b feature) int { return int(b.since - a.since) }) {
-		t.Error("the features are not ordered from new to old")
-	}
 	valid, seen := regexp.MustCompile(`^[a-z-]+$`), map[string]bool{}
 	for _, f := range features {
 		if !valid.MatchString(f.name) || seen[f.name] {

@@ -37,7 +37,7 @@ func withFieldFeatures(declared []feature) (all []feature) {
 		}
 		index := f.MustIndex(reflect.TypeFor[Job]())
 		used := func(j *Job) bool { return isSet(reflect.ValueOf(j).Elem().FieldByIndex(index)) }
-		all = append(all, feature{name: f.Needs, since: listing, jobsOnly: f.Of&jobfield.Tasks == 0, used: used})
+		all = append(all, feature{name: f.Needs, jobsOnly: f.Of&jobfield.Tasks == 0, used: used})
 	}
 	return append(all, declared...)
 }

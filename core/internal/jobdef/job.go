@@ -155,8 +155,7 @@ func (j *Job) GroupWidth() int {
 	return min(j.ConcurrencyLimit(), j.GroupRate.Starts)
 }
 
-// MayPark reports whether the job may wait in a lane. Pods of version 0.2.0 and earlier do not read
-// keyspace.WaitingQueue, so these jobs are hidden from them.
+// MayPark reports whether the job may wait in a lane.
 func (j *Job) MayPark() bool { return !j.GroupRate.IsZero() || j.Enqueued() }
 
 // HasDownstream reports whether the job has downstream jobs.

@@ -46,8 +46,7 @@ func (j *Job) IsNotification() bool {
 	return j.Schedule.Fixed() != 0 && strings.HasPrefix(j.ID, notifierID+":") && j.Group == "" && j.EveryPod == "" && !j.IsTask()
 }
 
-// A Receiver identifies the destination of a delivery. Name is empty if version 0.4.0 or earlier
-// created the delivery.
+// A Receiver identifies the destination of a delivery. Name is empty if the stored delivery lacks the label.
 type Receiver struct{ Handler, Name string }
 
 // Receiver returns the destination of a job for which [Job.IsNotification] is true.

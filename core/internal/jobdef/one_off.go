@@ -28,7 +28,7 @@ func (j *Job) IsTask() bool {
 	if strings.Contains(j.ID, keyspace.TaskMark) {
 		return true
 	}
-	of := j.Labels[LabelRunOf] // the IDs that version 0.2.0 generates have no keyspace.TaskMark
+	of := j.Labels[LabelRunOf] // a stored run can have an ID without keyspace.TaskMark
 	return of != "" && strings.HasPrefix(j.ID, of+RunOfInfix)
 }
 

@@ -40,6 +40,13 @@ type specFacts struct {
 	Newer     *newerJSON `json:"newer"`
 }
 
+// MayHaveLinks reports false if a definition certainly has no group, downstream jobs or pod selector.
+// It is much cheaper than FactsOf.
+func MayHaveLinks(stored []byte) bool {
+	has := func(field string) bool { return bytes.Contains(stored, []byte(field)) }
+	return format.IsCompact(stored) || has(`"group"`) || has(`"every_pod"`) || has(`"on_`)
+}
+
 // FactsOf decodes only the job's ID and the fields in specFacts. The handler stays qualified.
 func FactsOf(rec *storetype.Record) Job {
 	if format.IsCompact(rec.Spec) {

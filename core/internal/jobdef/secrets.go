@@ -45,7 +45,7 @@ func (s *Spec) upgrade() {
 	}
 }
 
-// AsStored returns the spec with the payload that the store holds, which older pods can run too.
+// AsStored returns the spec with the payload that the store holds, which pods of version 0.6.0 can run too.
 func (s *Spec) AsStored() *Spec {
 	if s.Payload.stored == nil {
 		return s

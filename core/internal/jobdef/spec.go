@@ -28,7 +28,7 @@ type Spec struct {
 	RemovedAt clock.Micros // when the job was removed from that file; 0 if it was not
 	size      int          // size of the stored form in bytes
 
-	Expires bool // remove a finished one-off job after OneOffRetention; false if version 0.1.0 stored the job
+	Expires bool // remove a finished one-off job after OneOffRetention; a stored job can lack it
 
 	DebouncedSince clock.Micros // time of the earliest request that a debounced task stands for; otherwise 0
 	KeyFire        clock.Micros // fire time in a task's idempotency key; 0 means its start time
@@ -46,7 +46,7 @@ func NewSpec(job Job, rev uint64) *Spec {
 }
 
 // Revise is like NewSpec for the revision that replaces s. An unchanged payload keeps its stored form,
-// so that the edit does not take the job away from older pods.
+// so that the edit does not take the job away from pods of version 0.6.0.
 func (s *Spec) Revise(job Job, rev uint64) *Spec {
 	next := NewSpec(job, rev)
 	if s.Payload.stored == nil || s.HandlerName() != job.HandlerName() {
@@ -136,7 +136,7 @@ func (s *Spec) FirstFrom(t clock.Micros) clock.Micros {
 }
 
 // Manual reports whether the job runs only on request. Such a job keeps its cursor at the maximum
-// fire time, because older pods read its schedule as a one-off at that time.
+// fire time, because its schedule is stored as a one-off at that time.
 func (s *Spec) Manual() bool { return s.Schedule == schedule.Manual() }
 
 // DueAt returns the time at which fire is due, which is fire plus its jitter. The jitter is

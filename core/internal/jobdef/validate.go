@@ -29,7 +29,7 @@ func (j Job) Validate() error {
 		c.ID("handler", j.Handler)
 	}
 	if j.Handler == newerHandler {
-		c.Field("handler", fmt.Sprintf("%q is the placeholder that belfry 0.1.0 shows for a job that it cannot run", newerHandler), "export the job with this version of belfry, or specify its real handler")
+		c.Field("handler", fmt.Sprintf("%q is a reserved placeholder", newerHandler), "specify the job's real handler")
 	}
 	if j.Queue != "" {
 		c.Name("queue", j.Queue, validate.MaxName)

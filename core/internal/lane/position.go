@@ -17,7 +17,7 @@ type Line int64
 // plain lane is one without a group.
 const (
 	ExpiryLine      Line = 0
-	MarkerLine      Line = 1 // like ExpiryLine, for records that would block that line for version 0.3.0
+	MarkerLine      Line = 1 // like ExpiryLine; only pods and clients up to version 0.6.0 put records there
 	FirstPlainLine  Line = 2
 	FirstGroupLine  Line = 1 << 17
 	firstCommonLine Line = 1 << 19 // groups without a positive priority

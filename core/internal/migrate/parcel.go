@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"iter"
@@ -79,9 +78,9 @@ func (p *parcel) maxHistory() int {
 }
 
 // links returns the job's group, downstream jobs and pod selector. Most jobs have none of these,
-// and their definitions are not decoded: a job that has one is hidden from older pods (R12).
+// and their definitions are not decoded.
 func (p *parcel) links() jobdef.Job {
-	if !step.IsCompact(&p.rec) && !bytes.Contains(p.rec.Spec, []byte(`"newer"`)) {
+	if !jobdef.MayHaveLinks(p.rec.Spec) {
 		return jobdef.Job{}
 	}
 	return jobdef.FactsOf(&p.rec)

@@ -18,7 +18,7 @@ import (
 // written between the start of the new pods and the restore.
 func (r *restorer) meetStartup(p, here *parcel) (*storetype.Op, error) {
 	key := p.rec.Key
-	dumped, stored := step.Expand(p.rec), step.Expand(here.rec)
+	dumped, stored := step.Compact(p.rec), step.Compact(here.rec) // a task has several JSON forms
 	sameSpec := bytes.Equal(dumped.Spec, stored.Spec)
 	switch {
 	case sameSpec && bytes.Equal(dumped.State, stored.State): // an interrupted restore has written it

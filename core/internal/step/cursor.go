@@ -45,18 +45,6 @@ func (s *stepper) nextFire(t clock.Micros) clock.Micros {
 	return s.spec.Next(t)
 }
 
-// cursorMisplaced reports whether the cursor is not a fire time of the job. Version 0.1.0 can cause
-// that, because it ignores excluded dates and sees a placeholder for newer kinds of schedule.
-//
-// Any other cursor stays, even if an update of the time zone database has moved its fire time.
-func (s *stepper) cursorMisplaced() bool {
-	cursor := s.state.Cursor
-	if s.spec.FiresAsPlaceholder(cursor) && s.nextFire(cursor-1) != cursor {
-		return true
-	}
-	return s.spec.Resolved.Excludes(cursor.Time())
-}
-
 // maxRunsReached reports whether the job has reached MaxRuns.
 func (s *stepper) maxRunsReached() bool { return s.spec.Exhausted(s.state.Claimed) }
 

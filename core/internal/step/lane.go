@@ -14,7 +14,7 @@ import (
 func (s *stepper) placeTask() {
 	if s.state.Idle() {
 		s.effects.Queue = keyspace.WaitingQueue
-		s.effects.Due = s.expiryLine().ExpiryPosition(s.effects.Due)
+		s.effects.Due = lane.ExpiryLine.ExpiryPosition(s.effects.Due)
 		return
 	}
 	onlyWaits := s.claimedRuns() == 0 && !s.state.pausedBeforeItsRun() && !s.hasOtherWork()
@@ -33,15 +33,6 @@ func (s *stepper) placeTask() {
 	}
 	spread := clock.Micros(keyspace.Hash(s.spec.ID) % uint64(lane.Horizon-clock.Minute))
 	s.effects.Due = min(cmp.Or(s.effects.Due, start), start-lane.Horizon+spread)
-}
-
-// expiryLine returns the line of a finished task. Pods of version 0.3.0 read only the head of a
-// line, and take only the records whose handler they have.
-func (s *stepper) expiryLine() lane.Line {
-	if s.spec.NeedsLanePod() || s.state.isMarker() || s.state.Mode == ModeDeleted {
-		return lane.MarkerLine
-	}
-	return lane.ExpiryLine
 }
 
 // enterLane places the record in its lane, in the order of the given time.

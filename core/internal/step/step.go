@@ -93,7 +93,9 @@ func (s *stepper) catchUp() bool {
 	if s.state.Mode == ModePaused && s.state.Until != 0 && s.env.Now >= s.state.Until {
 		s.resumeAt(s.state.Until - 1) // a fire time exactly at the end of the pause still runs
 	}
-	if s.state.Mode == ModeEnabled && s.state.Cursor != 0 && s.cursorMisplaced() {
+	// A stored cursor can be on an excluded date. Any other cursor stays, even if an update of the time
+	// zone database has moved its fire time.
+	if s.state.Mode == ModeEnabled && s.state.Cursor != 0 && s.spec.Resolved.Excludes(s.state.Cursor.Time()) {
 		s.resetCursor(s.state.Cursor)
 	}
 	// A marker has nothing to roll back, and must stay small.

@@ -52,7 +52,7 @@ const (
 	Tasks
 )
 
-// Nothing is a value of [Field.Needs]. It means that pods of every version may run a job that sets
+// Nothing is a value of [Field.Needs]. It means that pods of every supported version may run a job that sets
 // the field.
 const Nothing = "-"
 

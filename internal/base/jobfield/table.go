@@ -58,7 +58,7 @@ var table = []Section{
 
 	{"Upstream jobs", []Field{
 		{
-			Name: "requires", Of: Jobs, Label: "Required jobs", Example: `["extract"]`, Needs: "join", RunWith: NotCopied,
+			Name: "requires", Of: Jobs, Label: "Required jobs", Example: `["extract"]`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "The {ID} of each upstream job that must succeed first. [When all of them have succeeded](../guides/policies.md#wait-for-several-upstream-jobs-join), this job runs once. Its schedule must be `manual`. Each upstream job must name this job in `on_success` or `on_end`.",
 			Default: none,
 			Details: "In job files and on the command line, you can omit the schedule.",
@@ -72,17 +72,17 @@ var table = []Section{
 
 	{"Downstream jobs", []Field{
 		{
-			Name: "on_success", Of: Jobs, Label: "After a success", Example: `["b"]`, Needs: "downstream", RunWith: Copied,
+			Name: "on_success", Of: Jobs, Label: "After a success", Example: `["b"]`, Needs: Nothing, RunWith: Copied,
 			Help:    "The {ID} of each [job to start](../guides/policies.md#job-chains) after a run succeeds.",
 			Default: none,
 		},
 		{
-			Name: "on_failure", Of: Jobs, Label: "After a failure", Example: `["b","c c"]`, Needs: "downstream", RunWith: Copied,
+			Name: "on_failure", Of: Jobs, Label: "After a failure", Example: `["b","c c"]`, Needs: Nothing, RunWith: Copied,
 			Help:    "The {ID} of each job to start after a run's last attempt fails, times out or is lost.",
 			Default: none,
 		},
 		{
-			Name: "on_end", Of: Jobs, Label: "After each run", Example: `["c c"]`, Needs: "downstream", RunWith: Copied,
+			Name: "on_end", Of: Jobs, Label: "After each run", Example: `["c c"]`, Needs: Nothing, RunWith: Copied,
 			Help:    "The {ID} of each job to start after a run ends in any way.",
 			Default: none,
 		},
@@ -165,13 +165,13 @@ var table = []Section{
 			Default: "`default`",
 		},
 		{
-			Name: "every_pod", Of: Jobs, Label: "On every pod", Example: `"disk=ssd"`, Needs: "every-pod", RunWith: Copied,
+			Name: "every_pod", Of: Jobs, Label: "On every pod", Example: `"disk=ssd"`, Needs: Nothing, RunWith: Copied,
 			Help:        "Run the job [on every pod](../guides/policies.md#run-on-every-pod) that has its handler and serves its queue. The value is `all`, or pod {labels} such as `disk=ssd,zone=a`.",
 			Default:     "only one pod runs the job",
 			FlagDetails: "Without a value, the flag selects all pods.",
 		},
 		{
-			Name: "group", Of: Jobs | Tasks, Label: "Concurrency group", Example: `"db"`, Needs: "group", RunWith: Copied,
+			Name: "group", Of: Jobs | Tasks, Label: "Concurrency group", Example: `"db"`, Needs: Nothing, RunWith: Copied,
 			Help:    "The {name} of a [concurrency group](../guides/policies.md#concurrency-groups), whose jobs and tasks share cluster-wide limits (see `group_limit` and `group_rate`).",
 			Default: none,
 		},
@@ -182,7 +182,7 @@ var table = []Section{
 			Zero:    "use a positive limit, or omit the field for the default",
 		},
 		{
-			Name: "group_rate", Of: Jobs | Tasks, Label: "Group rate limit", Example: `"100/1m"`, Needs: "parking", RunWith: Copied,
+			Name: "group_rate", Of: Jobs | Tasks, Label: "Group rate limit", Example: `"100/1m"`, Needs: Nothing, RunWith: Copied,
 			Help:    "The maximum [{rate}](../guides/policies.md#rate-limits) at which attempts start in the group, such as 100/1m or 5/s. The rates of the group's recent runs apply to all of its jobs and tasks.",
 			Default: "no limit",
 		},
@@ -193,7 +193,7 @@ var table = []Section{
 			TaskHelp: "A {number} from -100 to 100. Among [the waiting tasks of a queue](../guides/tasks.md#backlogs), the highest priority starts first.",
 		},
 		{
-			Name: "ordered", Of: Tasks, Label: "Ordered", Example: `true`, Needs: "ordered", RunWith: NotCopied,
+			Name: "ordered", Of: Tasks, Label: "Ordered", Example: `true`, Needs: Nothing, RunWith: NotCopied,
 			Help:    "Make the later tasks of the group [wait for this task's outcome](../guides/tasks.md#run-tasks-in-order), even during its retries. It requires `group`, and limits that group to one task at a time.",
 			Default: off,
 		},
@@ -201,7 +201,7 @@ var table = []Section{
 
 	{"Timing", []Field{
 		{
-			Name: "days_off", Of: Jobs, Label: "Excluded dates", Example: `["de"]`, Needs: "calendars", RunWith: NotCopied,
+			Name: "days_off", Of: Jobs, Label: "Excluded dates", Example: `["de"]`, Needs: Nothing, RunWith: NotCopied,
 			Help:        "The name of each [{calendar}](../guides/schedules.md#holiday-calendars) that lists dates on which the job does not fire.",
 			Default:     none,
 			Common:      true,
@@ -245,7 +245,7 @@ var table = []Section{
 			FlagDetails: "Give an RFC 3339 timestamp, or an offset from now such as +2h.",
 		},
 		{
-			Name: "deadline", Of: Tasks, Label: "Deadline", Example: `"2190-01-01T00:00:00Z"`, Needs: "deadline", RunWith: NotCopied,
+			Name: "deadline", Of: Tasks, Label: "Deadline", Example: `"2190-01-01T00:00:00Z"`, Needs: Nothing, RunWith: NotCopied,
 			Help:        "The {time} at which the task [ends unless it has succeeded](../guides/tasks.md#deadlines). It must be later than `at`.",
 			Default:     none,
 			FlagDetails: "Give an RFC 3339 timestamp, or an offset from now such as +2h.",
