@@ -9,8 +9,7 @@ import (
 // A motion describes how a chunk moves the cursor between lines. With it, a reader can number the
 // visible lines without reading the log, and can start to render at any chunk.
 //
-// It is stored in the upper bits of the chunk's flags, which versions up to 0.4.0 preserve and
-// ignore. Those bits are zero for most logs.
+// It is stored in the upper bits of the chunk's flags. Those bits are zero for most logs.
 type motion struct {
 	reused int64             // newlines that lead to an existing line
 	reach  int               // the cursor's greatest distance from the last line

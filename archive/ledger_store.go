@@ -12,8 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// ledgerKeys starts the keys of ledgers. Version 0.3.0 reads them as locations, and ignores them
-// because they have no "url" field.
+// ledgerKeys starts the keys of ledgers. They share the prefix of the locations, but have no "url" field.
 const ledgerKeys = locationPrefix + "ledger-"
 
 var errForeignLedger = errors.New("the archive's ledger is being migrated, or a newer version has written it")

@@ -109,7 +109,7 @@ func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage
 	}
 	s.renderer.Flush()
 	if !s.done && s.number == x.Lines && read > 0 && end == x.Size {
-		s.addRow(nil, false) // older pods also count a last line that has only escape sequences
+		s.addRow(nil, false) // the stored count can include a last line that has only escape sequences
 	}
 	if s.done && s.number <= x.Lines {
 		s.page.Next = s.number
@@ -154,7 +154,7 @@ func newLineScanner(q *LinesQuery, log *Log) *lineScanner {
 	}
 	if s.redraws {
 		s.renderer = termtext.NewRenderer(s.addRow)
-	} else { // includes the logs of older pods, whose line numbers count every newline
+	} else { // includes the logs without stored cursor motions, whose line numbers count every newline
 		s.renderer = termtext.NewLineRenderer(s.addRow)
 	}
 	return s

@@ -14,7 +14,7 @@ import (
 type Location struct {
 	URL     string    `json:"url"`            // an absolute path or an S3 URL
 	Host    string    `json:"host,omitempty"` // the machine that has the directory
-	Pods    []string  `json:"pods"`           // the live pods that write to the archive; pods of version 0.3.0 are not known
+	Pods    []string  `json:"pods"`           // the live pods that write to the archive
 	Size    int64     `json:"size"`           // estimated bytes in use; 0 until a pod has measured the archive
 	Expires time.Time `json:"expires"`        // when the location is forgotten, unless a pod uses it again
 }

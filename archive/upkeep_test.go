@@ -42,7 +42,7 @@ func asBucket(t *testing.T) *fixture {
 	return f
 }
 
-// writeFormat1 stores one-line logs as version 0.3.0 does.
+// writeFormat1 stores one-line logs in format 1, with one object each.
 func (f *fixture) writeFormat1(t *testing.T, runs int) {
 	t.Helper()
 	c := chunk{attempt: 1, token: 1, size: 4, lines: 1, flags: flagFinal}

@@ -21,7 +21,7 @@ func startLeader(t *testing.T, r *proctest.Redis) *proctest.Pod {
 		t.Fatal(err)
 	}
 	return proctest.StartPod(t, binary(t), "leader", "--backend", leaderURL(r), "--wait", waitfor.Limit.String(),
-		"--leader", "--jobs-file", file, "--on-rollback", "adopt")
+		"--jobs-file", file, "--on-rollback", "adopt")
 }
 
 // awaitBell waits until the job of [startLeader] has succeeded.

@@ -54,7 +54,7 @@ func TestPodReloadsConfigMap(t *testing.T) {
 	t.Parallel()
 	url, marks := proctest.StartRedis(t).URL(patientRedis), t.TempDir()
 	start := func(name, file string) *proctest.Pod {
-		return proctest.StartPod(t, binary(t), name, "--backend", url, "--leader", "--jobs-file", file, "--reload", "--prune", "--drain", "0")
+		return proctest.StartPod(t, binary(t), name, "--backend", url, "--jobs-file", file, "--reload", "--prune", "--drain", "0")
 	}
 	// runs waits until exactly the given jobs are stored and each of them has run again.
 	runs := func(ids ...string) {

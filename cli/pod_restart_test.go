@@ -52,12 +52,12 @@ func restartWithInvalidFiles(t *testing.T, url string) {
 	marks, volume := t.TempDir(), t.TempDir()
 	file, missing := updateConfigMap(t, volume, invalidJobs), filepath.Join(volume, "missing")
 	for range 2 { // a failed first start must not turn the next one into a restart
-		if code, _, errs := run(t, url, "pod", "--leader", "--jobs-file", file, "--wait", "200ms"); code != ExitUsage || !strings.Contains(errs, "jobs.yaml:3") {
+		if code, _, errs := run(t, url, "pod", "--jobs-file", file, "--wait", "200ms"); code != ExitUsage || !strings.Contains(errs, "jobs.yaml:3") {
 			t.Fatalf("first start: exit code %d\n%s", code, errs)
 		}
 	}
 	start := func(more ...string) *proctest.Pod {
-		return proctest.StartPod(t, binary(t), "pod", append(more, "--backend", url, "--leader", "--jobs-file", file, "--reload", "--prune")...)
+		return proctest.StartPod(t, binary(t), "pod", append(more, "--backend", url, "--jobs-file", file, "--reload", "--prune")...)
 	}
 	doctorReports := func(text string) bool {
 		_, out, _ := run(t, url, "doctor")
@@ -112,7 +112,7 @@ func TestStoredJobsSurviveJobFile(t *testing.T) {
 			case "full store":
 				server.Command("CONFIG SET maxmemory 1")
 			}
-			pod := proctest.StartPod(t, binary(t), "pod", "--backend", url, "--leader", "--jobs-file", file, "--prune")
+			pod := proctest.StartPod(t, binary(t), "pod", "--backend", url, "--jobs-file", file, "--prune")
 			awaitLog(t, pod, "ERROR")
 			awaitTouch(t, marks, "old")
 			if jobs := mustRun(t, url, "job", "export"); !strings.Contains(jobs, "id: old") || strings.Contains(jobs, "id: new") {

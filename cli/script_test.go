@@ -158,7 +158,7 @@ func startUntil(env *testscript.Env, text string, server *exec.Cmd) error {
 // httpWrapper replaces the script's store with the API for the commands that support both.
 const httpWrapper = `#!/bin/sh
 case $1 in job | task | runs | why | pods | locks | calendar | doctor | audit | token | maintenance | groups | queues)
-	if [ "$BELFRY_BACKEND" = %q ]; then export BELFRY_BACKEND=http://%s BELFRY_TOKEN=%s; fi
+	if [ "$BELFRY_BACKEND" = %q ]; then export BELFRY_BACKEND=http://%s BELFRY_API_TOKEN=%s; fi
 esac
 exec %q "$@"
 `

@@ -70,7 +70,7 @@ func TestFourPodJobsJudgeSpread(t *testing.T) {
 	t.Parallel()
 	testSpread(t, func(belfry func(string), dir string) {
 		var pods sync.WaitGroup
-		for i, flags := range []string{"", "", "", "--leader --jobs-file ../compose/jobs.yaml"} {
+		for i, flags := range []string{"", "", "", "--jobs-file ../compose/jobs.yaml"} {
 			pods.Go(func() {
 				belfry(fmt.Sprintf("pod --backend test://pods --name pod-%d --evidence %s --for 30s --settle 10s %s", i, dir, flags))
 			})

@@ -13,11 +13,11 @@ import (
 
 // A taskCase brings the task work~a into a state.
 type taskCase struct {
-	flags   string // of task enqueue
-	then    string // a command that follows
-	result  error
-	state   string
-	oldWord string
+	flags    string // of task enqueue
+	then     string // a command that follows
+	result   error
+	state    string
+	notState string // describes the task elsewhere, but is not a state
 }
 
 var errBlocks = errors.New("the handler waits for its cancellation")
@@ -26,7 +26,7 @@ func taskCases() map[string]taskCase {
 	broken := errors.New("broken")
 	return map[string]taskCase{
 		"due":                {flags: "--queue idle", state: "ready"},
-		"due in a group":     {flags: "--queue idle --group g", state: "waiting", oldWord: "queued"},
+		"due in a group":     {flags: "--queue idle --group g", state: "waiting", notState: "queued"},
 		"not in its lane":    {flags: "--queue idle --group g --at +11m", state: "waiting"},
 		"expired unserved":   {flags: "--queue idle --deadline +1m", state: "failed"},
 		"future":             {flags: "--at +1h", state: "scheduled"},
@@ -34,12 +34,12 @@ func taskCases() map[string]taskCase {
 		"running":            {flags: "--timeout 1h", result: errBlocks, state: "running"},
 		"retry":              {flags: "--retry-delay 1h", result: broken, state: "retrying"},
 		"due retry":          {flags: "--retry-delay 1m", result: broken, then: "maintenance hold --queue default --reason x", state: "ready"},
-		"snoozed":            {result: core.Snooze(time.Hour), state: "retrying", oldWord: "snoozed"},
-		"succeeded":          {state: "finished", oldWord: "succeeded"},
-		"discarded":          {flags: "--discard", state: "finished", oldWord: "succeeded"},
-		"cancelled":          {result: errBlocks, then: "job cancel work~a", state: "finished", oldWord: "cancelled"},
+		"snoozed":            {result: core.Snooze(time.Hour), state: "retrying", notState: "snoozed"},
+		"succeeded":          {state: "finished", notState: "succeeded"},
+		"discarded":          {flags: "--discard", state: "finished", notState: "succeeded"},
+		"cancelled":          {result: errBlocks, then: "job cancel work~a", state: "finished", notState: "cancelled"},
 		"failed":             {flags: "--retry-max 0", result: broken, state: "failed"},
-		"timed out":          {flags: "--at-most-once --timeout 1s", result: errBlocks, state: "failed", oldWord: "timed-out"},
+		"timed out":          {flags: "--at-most-once --timeout 1s", result: errBlocks, state: "failed", notState: "timed-out"},
 		"no time to retry":   {flags: "--retry-delay 1h --deadline +30m", result: broken, state: "failed"},
 		"failed and expired": {flags: "--retry-max 0 --deadline +1m", result: broken, state: "failed"},
 		"expired running":    {flags: "--deadline +1m", result: errBlocks, state: "failed"},
@@ -77,9 +77,9 @@ func TestTaskHasOneStateEverywhere(t *testing.T) {
 	t.Parallel()
 	forEachTaskCase(t, func(f *virtualFleet, c *taskCase) {
 		commands := []string{"task list", "task list --state " + c.state, "why work~a", "job get work~a"}
-		if c.oldWord != "" {
-			commands = append(commands, "task list --state "+c.oldWord)
-			f.run(2, "task delete --yes --state "+c.oldWord, c.state) // it would select more tasks than it names
+		if c.notState != "" {
+			f.run(2, "task list --state "+c.notState, c.state)
+			f.run(2, "task delete --yes --state "+c.notState, c.state)
 		}
 		shown := regexp.MustCompile(`(?m)^ *(work~a|task) +` + c.state + `\b`)
 		for _, command := range commands {

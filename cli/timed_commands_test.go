@@ -29,7 +29,7 @@ func TestPodRunsForItsDuration(t *testing.T) {
 		t.Fatal(err)
 	}
 	withFleet(t, 0, nil, func(f *virtualFleet) {
-		leader := "pod --name leader --leader --jobs-file " + file + " --evidence " + log
+		leader := "pod --name leader --jobs-file " + file + " --evidence " + log
 		var other sync.WaitGroup
 		other.Go(func() { f.run(0, "pod --name other --for 6s --evidence "+log) })
 		f.run(0, leader+" --for 4s")

@@ -58,7 +58,7 @@ func runTracedJob(t *testing.T, variable string) traceResult {
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", server.URL)
 	jobs := `jobs: [{id: call, schedule: every 100ms, handler: http, payload: {url: "` + server.URL + `"}}]`
 	log := &syncbuf.Buffer{}
-	code := Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", "-"}, Config{
+	code := Main(ctx, []string{"pod", "--backend", "memory", "--jobs-file", "-"}, Config{
 		Backends: all.Openers(), Stdin: strings.NewReader(jobs), Stdout: io.Discard, Stderr: log,
 	})
 	if code != ExitOK || !errors.Is(ctx.Err(), context.Canceled) {

@@ -68,7 +68,7 @@ func TestPodTraces(t *testing.T) {
 	ended := make(chan int, 1)
 	log := &syncbuf.Buffer{}
 	go func() {
-		ended <- Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", file}, Config{
+		ended <- Main(ctx, []string{"pod", "--backend", "memory", "--jobs-file", file}, Config{
 			Backends: all.Openers(), Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: log,
 		})
 	}()
@@ -129,7 +129,7 @@ func TestPodTracesByGRPC(t *testing.T) {
 	const jobs = "jobs: [{id: bell, schedule: every 100ms, handler: log, payload: {message: ding-dong}}]"
 	log, exited := &syncbuf.Buffer{}, make(chan int, 1)
 	go func() {
-		exited <- Main(ctx, []string{"pod", "--backend", "memory", "--leader", "--jobs-file", "-"}, Config{
+		exited <- Main(ctx, []string{"pod", "--backend", "memory", "--jobs-file", "-"}, Config{
 			Backends: all.Openers(), Stdin: strings.NewReader(jobs), Stdout: io.Discard, Stderr: log,
 		})
 	}()

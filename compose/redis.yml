@@ -72,7 +72,7 @@ services:
   scheduler-leader:
     <<: *pod
     build: *build
-    command: pod --name scheduler-leader --leader --jobs-file /etc/belfry/jobs.yaml --evidence /evidence --for 30s --http 0.0.0.0:8080 --http-require-token ${BELFRY_POD_FLAGS:-}
+    command: pod --name scheduler-leader --jobs-file /etc/belfry/jobs.yaml --evidence /evidence --for 30s --http 0.0.0.0:8080 --http-require-token ${BELFRY_POD_FLAGS:-}
     ports:
       - "127.0.0.1:${BELFRY_HTTP_PORT:-}:8080" # loopback only; a free port unless BELFRY_HTTP_PORT is set
     depends_on:

@@ -81,7 +81,7 @@ func TestTeamManagesItsTasks(t *testing.T) {
 		}
 		<-time.After(5 * time.Second) // simulated time
 
-		failed, _, err := s.FailedTaskPage(billing, core.FailedTaskQuery{})
+		failed, _, err := s.TaskPage(billing, core.TaskQuery{State: core.TaskFailed})
 		if err != nil || len(failed) != 1 || failed[0].ID != "work~billing/failed" {
 			t.Errorf("the failed tasks are %v, %v", failed, err)
 		}

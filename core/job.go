@@ -36,7 +36,7 @@ type Job struct {
 	Overlap    Overlap    `json:"overlap,omitempty"`    // policy for a fire time that is due while an earlier run is active; default: skip
 	Misfire    Misfire    `json:"misfire,omitzero"`     // policy for fire times that were not claimed in time; default: run the latest
 	Recover    Recover    `json:"recover,omitempty"`    // policy for a run whose pod died; default: abandon
-	Disconnect Disconnect `json:"disconnect,omitempty"` // policy for a run whose pod cannot reach the store; default: continue (version 0.1.0 always stops)
+	Disconnect Disconnect `json:"disconnect,omitempty"` // policy for a run whose pod cannot reach the store; default: continue
 	Claim      Claim      `json:"claim,omitempty"`      // how early a trigger may be claimed; default: auto
 	Retry      Retry      `json:"retry,omitzero"`       // policy for attempts that fail or time out; default: no retries
 
@@ -50,8 +50,6 @@ type Job struct {
 	//
 	// When the group is at its limit, new runs wait. Waiting runs start in order of their due
 	// times.
-	//
-	// Pods that run belfry 0.1.0 do not run jobs that belong to a group.
 	Group      string `json:"group,omitempty"`
 	GroupLimit int    `json:"group_limit,omitempty"`
 
@@ -60,7 +58,7 @@ type Job struct {
 	// default of GroupLimit is 200.
 	//
 	// The rates of the group's recent runs apply to all of its jobs and tasks, including
-	// those without GroupRate. Pods that run belfry 0.2.0 or earlier do not run these jobs.
+	// those without GroupRate.
 	GroupRate Rate `json:"group_rate,omitzero"`
 
 	// OnSuccess, OnFailure and OnEnd list the downstream jobs to trigger when a run of this job
@@ -155,7 +153,7 @@ type Job struct {
 
 	// Params declares up to 16 parameters, which anyone who may run the job can set for one run (see
 	// [Scheduler.RunWithParams]). Other runs use the defaults. The handler receives the values in
-	// [Run.Params]. Pods that run belfry 0.4.0 or earlier do not run these jobs.
+	// [Run.Params].
 	Params []Param `json:"params,omitempty"`
 
 	// These fields are valid only for a task. See [Task.Ordered], [Task.Discard] and [Task.Deadline].

@@ -33,7 +33,7 @@ func recordUsage(c *clustertest.Cluster) (records, size int) {
 }
 
 // TestFinishedOneOffsExpire checks that a one-off job is removed a week after it finishes, and that
-// its program can still put it at every startup. A one-off job stored by version 0.1.0 is kept.
+// its program can still put it at every startup. A one-off job stored without an expiry is kept.
 func TestFinishedOneOffsExpire(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
@@ -68,7 +68,7 @@ func TestFinishedOneOffsExpire(t *testing.T) {
 			}
 		}
 		if js := c.Job("old"); js.Counts.Succeeded != 1 {
-			t.Errorf("the job stored by version 0.1.0: %+v", js)
+			t.Errorf("the job stored without an expiry: %+v", js)
 		}
 		if js := c.Job("daily"); !js.Finished {
 			t.Errorf("a job that is not a one-off: %+v", js)

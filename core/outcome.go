@@ -21,7 +21,7 @@ type Outcome struct {
 	Attempt int         `json:"attempt,omitempty"`
 	Token   uint64      `json:"token,omitempty"`
 	Cause   Cause       `json:"cause"`
-	Work    Work        `json:"work,omitzero"` // version 0.5.0 and earlier record every run as regular
+	Work    Work        `json:"work,omitzero"`
 	Pod     string      `json:"pod,omitempty"`
 	Session string      `json:"session,omitempty"`
 	Started time.Time   `json:"started,omitzero"`
@@ -29,7 +29,7 @@ type Outcome struct {
 	Reason  string      `json:"reason,omitempty"` // reason for a skip or cancellation, such as "paused by ann: freeze" or "replaced"
 	Error   string      `json:"error,omitempty"`  // error message, truncated to 1 KiB
 	Output  string      `json:"output,omitempty"` // last 16 KiB of the handler's output
-	Wrote   int64       `json:"wrote,omitempty"`  // total bytes of output; older pods leave it 0 even if Output is set
+	Wrote   int64       `json:"wrote,omitempty"`  // total bytes of output; 0 if unknown, even if Output is set
 
 	Params   ParamValues `json:"params,omitzero"`   // the values of a manual run; zero for other runs, which use the defaults
 	Attempts Attempts    `json:"attempts,omitzero"` // up to ten attempts that preceded the final attempt, oldest first

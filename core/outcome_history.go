@@ -27,7 +27,7 @@ type OutcomeQuery struct {
 	// available. Brief has no effect if [OutcomeQuery.Job] is set.
 	Brief bool
 
-	SkipTasks bool // omit the outcomes of tasks, except for runs that RunWith created in version 0.2.0
+	SkipTasks bool // omit the outcomes of tasks, whose job IDs contain "~"
 }
 
 // Outcomes returns an iterator over the outcomes that match q. The newest outcome comes first. The

@@ -39,7 +39,7 @@ type QueueStatus struct {
 	OldestReady time.Time `json:"oldest_ready,omitzero"` // when the oldest runnable task became due
 
 	// In and Out are the attempts that became due and that started, per second over the last ten
-	// seconds. They omit the attempts that pods of version 0.3.0 have started.
+	// seconds.
 	In  float64 `json:"in"`
 	Out float64 `json:"out"`
 

@@ -224,9 +224,8 @@ type FailureStreak struct {
 	Times int       `json:"times"`
 	Since time.Time `json:"since,omitzero"` // the fire time of the first failure
 
-	// AtLeast is true if the streak may be longer and may have begun before Since, which can then be
-	// zero. This happens if a pod of version 0.3.0 or earlier has recorded the start of the streak,
-	// and that start has left the history.
+	// AtLeast is true if the streak may be longer and may have begun before Since. This happens if
+	// the job's state was stored without a streak, and the first failure has left the history.
 	AtLeast bool `json:"at_least,omitzero"`
 }
 

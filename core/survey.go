@@ -57,7 +57,7 @@ type Survey struct {
 	// a task loses its place in the order.
 	OldTasks []OverdueTasks `json:",omitempty"`
 
-	Activity []Activity `json:",omitempty"` // pods of version 0.4.0 or earlier report none
+	Activity []Activity `json:",omitempty"`
 
 	// OpenProblems is the list that [Scheduler.SetOpenProblems] stored at OpenProblemsChecked.
 	OpenProblems        []OpenProblem `json:",omitempty"`

@@ -163,7 +163,7 @@ func TestTeamPaysOnlyForItsOwnTasksAndLearnsNoOtherID(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		other := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Queues: []string{"idle"}}})
-		tasks, cursor, err := c.Client().FailedTaskPage(other, core.FailedTaskQuery{Limit: 1})
+		tasks, cursor, err := c.Client().TaskPage(other, core.TaskQuery{State: core.TaskFailed, Limit: 1})
 		if _, key, _ := strings.Cut(cursor, "-"); err != nil || len(tasks) != 0 || key != "" {
 			t.Errorf("got %d tasks, the cursor %q and %v", len(tasks), cursor, err)
 		}

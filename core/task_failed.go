@@ -17,9 +17,9 @@ import (
 // [Scheduler.Delete].
 func (s *Scheduler) FailedTasks(ctx context.Context) iter.Seq2[JobStatus, error] {
 	return func(yield func(JobStatus, error) bool) {
-		var q FailedTaskQuery
+		q := TaskQuery{State: TaskFailed}
 		for {
-			tasks, next, err := s.FailedTaskPage(ctx, q)
+			tasks, next, err := s.TaskPage(ctx, q)
 			if err != nil {
 				yield(JobStatus{}, err)
 				return
@@ -37,24 +37,11 @@ func (s *Scheduler) FailedTasks(ctx context.Context) iter.Seq2[JobStatus, error]
 	}
 }
 
-// A FailedTaskQuery selects a page for [Scheduler.FailedTaskPage].
-type FailedTaskQuery struct {
-	After string // cursor returned with the previous page; empty for the first page
-	Limit int    // maximum number of tasks; the default is 100, and the maximum is [MaxBatch]
-	Brief bool   // omit errors and output, which cost one read for each task
-}
-
-// FailedTaskPage returns one page of [Scheduler.FailedTasks] and the cursor for the next page. The
-// cursor is empty on the last page. It stays valid when tasks are retried or deleted.
-func (s *Scheduler) FailedTaskPage(ctx context.Context, q FailedTaskQuery) (tasks []JobStatus, next string, err error) {
-	return s.TaskPage(ctx, TaskQuery{State: TaskFailed, After: q.After, Limit: q.Limit, Brief: q.Brief})
-}
-
 // CountFailedTasks returns the number of tasks that [Scheduler.FailedTasks] lists. It stops
 // counting at limit.
 func (s *Scheduler) CountFailedTasks(ctx context.Context, limit int) (int, error) {
 	if !accessOf(ctx).AllowsAll(RoleViewer) { // only the first entries are checked, so that the cost stays bounded
-		tasks, _, err := s.FailedTaskPage(ctx, FailedTaskQuery{Limit: MaxBatch, Brief: true})
+		tasks, _, err := s.TaskPage(ctx, TaskQuery{State: TaskFailed, Limit: MaxBatch, Brief: true})
 		return min(len(tasks), limit), err
 	}
 	n, err := s.client.CountIndexed(ctx, DueQuery{Queue: keyspace.FailedQueue}, limit)

@@ -168,7 +168,7 @@ func (s *Scheduler) runsWith(ctx context.Context, id string) ([]string, error) {
 	recs, err := storeio.ListFirst(ctx, s.store, ListQuery{Prefix: prefix}, runsWithRead)
 	hasTaskID := func(r Record) bool { return strings.HasPrefix(r.Key, prefix+keyspace.TaskMark) }
 	if err == nil && len(recs) == runsWithRead && !hasTaskID(recs[0]) {
-		var newest []Record // the IDs that version 0.2.0 generates sort first, and may have filled the page
+		var newest []Record // stored IDs without keyspace.TaskMark sort first, and may have filled the page
 		newest, err = storeio.ListFirst(ctx, s.store, ListQuery{Prefix: prefix + keyspace.TaskMark}, runsWithRead)
 		recs = append(slices.DeleteFunc(recs, hasTaskID), newest...)
 	}

@@ -321,7 +321,7 @@ func TestJobOperationsCannotRepeatOrHideATask(t *testing.T) {
 		if err := s.Pause(ctx, fails, "", time.Time{}); !errors.Is(err, core.ErrInvalid) {
 			t.Errorf("the pause of a running task returned %v", err)
 		}
-		c.Must(errors.Join(core.PauseLikeOldClient(ctx, s, fails), core.PauseLikeOldClient(ctx, s, works)))
+		c.Must(errors.Join(core.PauseStarted(ctx, s, fails), core.PauseStarted(ctx, s, works)))
 		time.Sleep(5 * time.Second)
 		for _, id := range []string{later, works} {
 			_, run := s.RunNow(ctx, id)

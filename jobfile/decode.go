@@ -17,9 +17,6 @@ import (
 // jobs of 600 bytes each. [OpenStream] reads larger files.
 const MaxLength = 64 << 20
 
-// MaxSize is the maximum size in bytes of a job file that version 0.1.0 accepts.
-const MaxSize = 16 << 20
-
 // A File holds the contents of a job file.
 type File struct {
 	// Name is the value of the file's "name" field, or "" if there is none. If several files are

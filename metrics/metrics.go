@@ -1,5 +1,5 @@
-// Package metrics exports the Prometheus metrics of a pod and its cluster. They are the same as those of
-// package web, but need none of the dependencies of the dashboard and the archive.
+// Package metrics exports the Prometheus metrics of a pod and its cluster. Register a [Collector] with
+// Prometheus, or let package web serve it through web.Options.Metrics.
 package metrics
 
 import (
@@ -17,22 +17,29 @@ import (
 // A Collector is a [prometheus.Collector] for a pod and its cluster. All pods report the same values for
 // the cluster-wide gauges, so aggregate those with the PromQL operator "max".
 type Collector struct {
-	// JobLabel adds up to three series for each job, whose names start with "belfry_job_". Do not set it if
-	// there are many thousands of jobs.
-	JobLabel bool
+	handle
 
-	collector *collector.Collector
+	// JobLabel adds up to three series for each job, whose names start with "belfry_job_". Do not set it if
+	// there are many thousands of jobs. With more than [core.MaxSurvey] jobs, only the jobs in a
+	// [core.Survey] have these series.
+	//
+	// The label that holds the job ID is named "belfry_job", because Prometheus reserves the name "job".
+	JobLabel bool
 }
+
+// handle keeps the name of the embedded field unexported.
+type handle = collector.Handle
 
 // New returns a collector. It needs the pod's events through [Collector.Observe], and its scheduler through
 // [Collector.Of].
-func New() *Collector { return &Collector{collector: collector.New()} }
+func New() *Collector { return &Collector{handle: collector.New()} }
 
 // Of connects the collector to the scheduler that supplies the cluster-wide gauges, and returns the collector.
+// A collector that you pass to web.Handler does not need this call.
 func (m *Collector) Of(s *core.Scheduler) *Collector {
 	reader := clusterwatch.NewReader(s, health.CheckOf(s.Store()))
 	read := func(ctx context.Context) (*collector.Snapshot, error) { return readSnapshot(ctx, reader) }
-	m.collector.Connect(reader, clusterwatch.NewCache(read, clusterwatch.ReuseTime).Get)
+	collector.Of(m).Connect(reader, clusterwatch.NewCache(read, clusterwatch.ReuseTime).Get)
 	return m
 }
 
@@ -51,13 +58,13 @@ func readSnapshot(ctx context.Context, reader *clusterwatch.Reader) (*collector.
 
 // Observe updates the pod's counters and histograms from an event. Call it from
 // [core.Options.OnEvent]. Observe does not log the event.
-func (m *Collector) Observe(ev core.Event) { m.collector.Observe(ev) }
+func (m *Collector) Observe(ev core.Event) { collector.Of(m).Observe(ev) }
 
 // Describe implements [prometheus.Collector].
-func (m *Collector) Describe(c chan<- *prometheus.Desc) { m.collector.Describe(c) }
+func (m *Collector) Describe(c chan<- *prometheus.Desc) { collector.Of(m).Describe(c) }
 
 // Collect implements [prometheus.Collector]. It omits the cluster-wide gauges while the store is
 // unreachable.
 func (m *Collector) Collect(c chan<- prometheus.Metric) {
-	m.collector.Collect(c, collector.Options{PerJob: m.JobLabel})
+	collector.Of(m).Collect(c, collector.Options{PerJob: m.JobLabel})
 }

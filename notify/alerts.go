@@ -25,7 +25,7 @@ type alertState struct {
 	LastFailure time.Time            `json:"f,omitzero"`  // time of the latest reported failure
 
 	// Receivers holds the names of the receivers to notify when the job recovers. It is nil if the
-	// alert was saved by an earlier version of belfry that did not have this field.
+	// alert was stored without this field.
 	Receivers []string `json:"r,omitzero"`
 }
 

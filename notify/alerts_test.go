@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -62,6 +64,13 @@ func (x *scene) wait(d time.Duration) {
 func (x *scene) ran(kind core.OutcomeKind) {
 	o := core.Outcome{Job: "backup", Fire: x.now, Kind: kind, Count: 1, Ended: x.now.Add(time.Second)}
 	x.job.Recent = append([]core.Outcome{o}, x.job.Recent...)
+	switch {
+	case kind == core.Succeeded:
+		x.job.FailureStreak = nil
+	case explain.Bad(kind) && x.job.PodFailure == nil:
+		before := cmp.Or(x.job.FailureStreak, &core.FailureStreak{Since: o.Fire})
+		x.job.FailureStreak = &core.FailureStreak{Times: before.Times + 1, Since: before.Since}
+	}
 	if kind == core.Succeeded && x.job.PodFailure == nil {
 		x.job.SuccessTimer = o.Ended
 	}
@@ -172,7 +181,7 @@ func TestEveryFailingJobIsTracked(t *testing.T) {
 	for i := range 12_000 {
 		id := strconv.Itoa(i)
 		o := core.Outcome{Job: id, Fire: x.Now, Kind: core.Failed, Ended: x.Now}
-		x.Jobs = append(x.Jobs, core.JobStatus{ID: id, Schedule: core.Every(time.Hour), Recent: []core.Outcome{o}})
+		x.Jobs = append(x.Jobs, core.JobStatus{ID: id, Schedule: core.Every(time.Hour), Recent: []core.Outcome{o}, FailureStreak: &core.FailureStreak{Times: 1}})
 	}
 	var m state
 	for _, want := range []int{len(x.Jobs), 0} {

@@ -66,7 +66,7 @@ func (f format) text(notices []Notice, more int) string {
 // message builds the receiver's message. The notices must fit in one message; see capacity.
 func (r *Receiver) message(notices []Notice, more int) *Message {
 	notices = slices.Clone(notices)
-	new(incidentNames).nameIncidents(notices) // the notices that an older pod has queued have bare names
+	new(incidentNames).nameIncidents(notices) // a stored notice can lack its incident name
 	f := r.format()
 	m := messageOf(f.escaped(notices), more)
 	m.Notices = notices // as data, they stay unchanged

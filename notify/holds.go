@@ -21,7 +21,7 @@ func (m *state) trackHolds(x *snapshot) {
 	}
 	for i := range x.Holds {
 		h := &x.Holds[i]
-		// Version 0.3.0 does not record when it ends a hold, so assume that it lasts until the next check.
+		// The store may have forgotten the end of the hold by the next check, so assume that it lasts until then.
 		m.putHold(core.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: x.Now.Add(checkInterval)})
 	}
 

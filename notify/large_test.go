@@ -129,7 +129,7 @@ func TestFullStateIsReported(t *testing.T) {
 		id := userID(i)
 		x.Jobs = append(x.Jobs, core.JobStatus{
 			ID: id, Labels: map[string]string{LabelWithin: "1h"},
-			Recent: []core.Outcome{{Job: id, Kind: core.Failed, Ended: now}},
+			Recent: []core.Outcome{{Job: id, Kind: core.Failed, Ended: now}}, FailureStreak: &core.FailureStreak{Times: 1},
 		})
 	}
 	m := &state{}

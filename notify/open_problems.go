@@ -12,7 +12,7 @@ import (
 )
 
 // openProblems returns the stored open problems, however old they are. It adds the reported problems of
-// tasks that the list lacks, because an older pod or another backend has run the earlier checks.
+// tasks that the list lacks, because the earlier checks have run on another backend.
 func (m *state) openProblems(survey *core.Survey) []core.OpenProblem {
 	open := slices.Clone(survey.OpenProblems)
 	for _, name := range slices.Sorted(maps.Keys(m.Summaries)) {

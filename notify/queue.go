@@ -13,8 +13,6 @@ type pending struct {
 	// The Refused field is the number of notices that the receiver has rejected. The rejected
 	// notices are kept at the start of the Notices slice. They are retried only after the rest of
 	// the queue has been delivered.
-	//
-	// Earlier versions of belfry ignore this field.
 	Refused int `json:"refused,omitempty"`
 
 	// If Bare is true, the next notice is sent without the text of its problem and remedy. Bare

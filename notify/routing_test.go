@@ -124,6 +124,9 @@ func TestRecoveryGoesOnlyToTheReceiversOfTheFailure(t *testing.T) {
 			ID: "j", Labels: map[string]string{"team": team},
 			Recent: []core.Outcome{{Job: "j", Kind: kind, Ended: now}},
 		}
+		if kind == core.Failed {
+			job.FailureStreak = &core.FailureStreak{Times: 1}
+		}
 		n.enqueue(&m, m.evaluate(snapshotOf(&core.Survey{Now: now, Jobs: []core.JobStatus{job}})))
 	}
 	check("old", core.Failed)

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -31,8 +33,7 @@ type snapshot struct {
 	tasksErr error // if it is set, the problems of tasks are unknown
 }
 
-// A scanState holds the positions of the reads that span several checks. Earlier versions of belfry
-// drop it, which only restarts those reads.
+// A scanState holds the positions of the reads that span several checks.
 type scanState struct {
 	Job   string `json:"job,omitempty"`   // last job of the rolling scan
 	Alert string `json:"alert,omitempty"` // last job that was read because of its alert
@@ -117,7 +118,7 @@ func (n *Notifier) recentFailures(ctx context.Context, lastCheck time.Time) ([]s
 func (m *state) watchedJobs(failed []string) []string {
 	var alerts, timers, fresh []string
 	for id, c := range m.Alerts {
-		if c.open() && !mayBeTask(id) {
+		if c.open() {
 			alerts = append(alerts, id)
 		}
 	}
@@ -127,7 +128,7 @@ func (m *state) watchedJobs(failed []string) []string {
 		}
 	}
 	for _, id := range failed {
-		if len(fresh) < includeJobs && !m.Alerts[id].open() && !mayBeTask(id) {
+		if len(fresh) < includeJobs && !m.Alerts[id].open() && !strings.Contains(id, jobsyntax.TaskMark) {
 			fresh = append(fresh, id)
 		}
 	}

@@ -19,14 +19,11 @@ func TestNoticeCountsFailuresBeyondTheHistory(t *testing.T) {
 	})
 }
 
-// TestNoticeMarksALowerBound uses a status without a streak, whose counters show that the history is
-// incomplete.
 func TestNoticeMarksALowerBound(t *testing.T) {
 	t.Parallel()
 	x := newScene(t, nil)
 	x.ran(core.Failed)
-	x.job.Recent = []core.Outcome{x.job.Recent[0], x.job.Recent[0]}
-	x.job.Counts.Failed = 14
+	x.job.FailureStreak = &core.FailureStreak{Times: 2, AtLeast: true}
 	notices := new(state).evaluate(snapshotOf(&core.Survey{Now: x.now, Pods: x.pods, Jobs: []core.JobStatus{x.job}}))
 	if len(notices) != 1 || notices[0].line() != "backup failed at least 2 times in a row: the run failed" {
 		t.Errorf("got %+v", notices)

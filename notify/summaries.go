@@ -33,13 +33,12 @@ type summaryAlert struct {
 	Example   string            `json:"e,omitempty"` // ID of a task
 	Queue     string            `json:"q,omitempty"` // empty if the summary is not about one queue
 
-	// Version 0.4.0 drops these fields.
 	Problem health.Kind `json:"p,omitempty"`
 	Minor   bool        `json:"minor,omitempty"` // no reported notice was severe
 	Tasks   int         `json:"n,omitempty"`     // as reported
 	Scan    backlogScan `json:"scan,omitzero"`
 
-	Reported time.Time `json:"at,omitzero"` // when the latest notice was created; version 0.5.0 drops it
+	Reported time.Time `json:"at,omitzero"` // when the latest notice was created
 }
 
 // reportSummaries queues a notice for each summary that is new, has become severe or has ended.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -51,25 +49,14 @@ type taskPass struct {
 }
 
 // readTasks continues to read and group the failed tasks. It reads a bounded number of records.
-//
-// Pods that run belfry 0.2.0 treat tasks as ordinary jobs. They report each failed task separately,
-// and they do not add the tasks that they run to the list of failed tasks. readTasks adds such
-// tasks to the snapshot's jobs, so that they are neither missed nor reported twice.
 func (n *Notifier) readTasks(ctx context.Context, m *state, x *snapshot) (*taskPass, error) {
-	unlisted := map[string]bool{}
-	for _, id := range x.failed {
-		if mayBeTask(id) {
-			unlisted[id] = true
-		}
-	}
 	pass := cmp.Or(m.TaskPass, &taskPass{Began: x.Now, Groups: taskGroups{}})
 	for range failedTaskPages {
-		tasks, next, err := n.s.FailedTaskPage(ctx, core.FailedTaskQuery{After: pass.After, Limit: core.MaxBatch, Brief: true})
+		tasks, next, err := n.s.TaskPage(ctx, core.TaskQuery{State: core.TaskFailed, After: pass.After, Limit: core.MaxBatch, Brief: true})
 		if err != nil {
 			return nil, err
 		}
 		for i := range tasks {
-			delete(unlisted, tasks[i].ID)
 			pass.Groups.add(&tasks[i], n.config.Receivers, m, x)
 		}
 		if pass.After = next; next == "" {
@@ -77,7 +64,6 @@ func (n *Notifier) readTasks(ctx context.Context, m *state, x *snapshot) (*taskP
 		}
 	}
 	if m.TaskPass != nil || pass.After != "" {
-		clear(unlisted) // another part of the list may hold them
 		if err := n.readNewFailures(ctx, m, x, pass); err != nil {
 			return nil, err
 		}
@@ -85,7 +71,7 @@ func (n *Notifier) readTasks(ctx context.Context, m *state, x *snapshot) (*taskP
 	if m.TaskPass = pass; pass.After == "" {
 		m.TaskPass = nil
 	}
-	return pass, n.addSingleTasks(ctx, m, x, unlisted)
+	return pass, nil
 }
 
 // readNewFailures groups a few of the latest failures of each handler, so that a handler's first
@@ -110,41 +96,8 @@ func (n *Notifier) readNewFailures(ctx context.Context, m *state, x *snapshot, p
 	return nil
 }
 
-// addSingleTasks adds the unlisted tasks that have failed, and the tasks that have their own alert,
-// to the snapshot's jobs.
-func (n *Notifier) addSingleTasks(ctx context.Context, m *state, x *snapshot, unlisted map[string]bool) error {
-	for id := range m.Alerts {
-		if mayBeTask(id) {
-			unlisted[id] = true
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(unlisted)) {
-		if x.subset != nil && x.subset.read[id] {
-			continue // an ordinary job whose ID resembles that of a task
-		}
-		switch j, err := n.s.Job(ctx, id); {
-		case errors.Is(err, core.ErrNotFound):
-		case err != nil:
-			return err
-		case j.IsTask() && (m.Alerts[id] != nil || unlistedFailure(&j, x.Now)), !j.IsTask() && x.subset != nil:
-			x.Jobs = append(x.Jobs, j)
-		}
-		if x.subset != nil {
-			x.subset.read[id] = true
-		}
-	}
-	return nil
-}
-
 func mayBeTask(id string) bool {
 	return strings.Contains(id, jobsyntax.TaskMark) || strings.Contains(id, health.RunOfInfix)
-}
-
-// unlistedFailure reports whether a task that was missing from the list of failed tasks has failed.
-// A task that is being retried has not. A failure after the start of the check is left to the next
-// check.
-func unlistedFailure(j *core.JobStatus, now time.Time) bool {
-	return len(j.Pending) == 0 && j.Next.IsZero() && len(j.Recent) > 0 && explain.Bad(j.Recent[0].Kind) && j.Recent[0].Ended.Before(now)
 }
 
 // add counts a failed task for each receiver that selects it.

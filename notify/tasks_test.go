@@ -94,52 +94,6 @@ func TestCorrectedRunRecovers(t *testing.T) {
 	})
 }
 
-// TestTaskAlertOfOlderPod checks that a task that version 0.2.0 has reported as a job is neither
-// reported again nor resolved while it is still failed.
-func TestTaskAlertOfOlderPod(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, Receiver{Name: "all", URL: "http://all"})
-		r.failTasks(1, nil)
-		m, err := r.n.load(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		now := time.Now()
-		m.LastCheck, m.Alerts = now, map[string]*alertState{"bad~1": {Reported: map[string]time.Time{Failing: now}, LastFailure: now}}
-		if err := r.n.save(t.Context(), m); err != nil {
-			t.Fatal(err)
-		}
-		r.check()
-		if err := r.s.Delete(t.Context(), "bad~1"); err != nil {
-			t.Fatal(err)
-		}
-		if n := r.check("bad~1 recovered 0")[0]; !strings.HasSuffix(n.Link, "/#/jobs/bad%2C1") {
-			t.Error(n.Link)
-		}
-	})
-}
-
-// An unindexedStore hides the list of failed tasks, which pods of version 0.2.0 do not write.
-type unindexedStore struct{ core.Store }
-
-func (unindexedStore) Due(context.Context, core.DueQuery) ([]core.Record, error) { return nil, nil }
-
-func TestTaskThatFailedOnOlderPod(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, Receiver{URL: "http://all"})
-		var err error
-		if r.s, err = core.New(unindexedStore{r.store}, nil); err != nil {
-			t.Fatal(err)
-		}
-		r.check()
-		r.failTasks(1, nil)
-		r.check("bad~1 failing 0")
-		r.check()
-	})
-}
-
 func TestLateTaskFailureIsCounted(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

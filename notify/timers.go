@@ -9,10 +9,9 @@ import (
 )
 
 // A success is a copy of the timer of a job that has the [LabelWithin] label. It tells a check of a large
-// store when to read the job. Versions up to 0.4.0 also decide from it whether the job is silent.
+// store when to read the job.
 type success struct {
-	At    time.Time     `json:"t"` // see [core.JobStatus.SuccessTimer]
-	Count uint64        `json:"n"`
+	At    time.Time     `json:"t"`           // see [core.JobStatus.SuccessTimer]
 	Limit time.Duration `json:"l,omitempty"` // value of the label
 }
 
@@ -22,6 +21,6 @@ func (m *state) trackTimer(j *core.JobStatus, before map[string]success, x *snap
 	delete(before, j.ID)
 	limit, _ := health.SuccessWithin(j.Labels) // an invalid label is a problem of the job
 	if limit > 0 && !j.Finished && len(m.Successes)+len(before) < maxTracked {
-		m.Successes[j.ID] = success{At: cmp.Or(j.SuccessTimer, x.Now), Count: j.Counts.Succeeded, Limit: limit}
+		m.Successes[j.ID] = success{At: cmp.Or(j.SuccessTimer, x.Now), Limit: limit}
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/belfry-io/belfry/belfrytest"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/metrics"
 	"github.com/belfry-io/belfry/tracing"
-	"github.com/belfry-io/belfry/web"
 )
 
 type brokenError struct{}
@@ -35,7 +35,7 @@ func TestUnusualErrors(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			spans := tracetest.NewSpanRecorder()
 			traced := tracing.Middleware(trace.NewTracerProvider(trace.WithSpanProcessor(spans)))
-			s, err := core.New(memory.New(), &core.Options{Middleware: []core.Middleware{traced}, OnEvent: web.NewMetrics().Observe})
+			s, err := core.New(memory.New(), &core.Options{Middleware: []core.Middleware{traced}, OnEvent: metrics.New().Observe})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -44,7 +44,7 @@ func TestOverdueTasksWithASuitablePod(t *testing.T) {
 	now := time.Now()
 	x := &core.Survey{
 		Now: now, Pods: []core.Pod{{Beat: now, Slots: 1, Queues: []string{core.DefaultQueue}, Handlers: []string{"work"}}},
-		OverdueTasks: []core.OverdueTasks{{Oldest: core.JobStatus{Job: hourly("work~a", "work"), Next: now.Add(-time.Minute - time.Second)}, Count: 1}},
+		OverdueTasks: []core.OverdueTasks{{Oldest: core.JobStatus{Job: hourly("work~a", "work"), Next: now.Add(-time.Minute - time.Second)}, Count: 1, Since: now.Add(-time.Minute - time.Second)}},
 	}
 	if got := alertsOf(health.NewCluster(x).Problems()); len(got) != 1 || got[0].Title != "At least 1 task is stalled" || got[0].Severity != health.Severe {
 		t.Errorf("alerts: %+v", got)

@@ -90,7 +90,6 @@ func (a *api) authenticate(next http.Handler) http.Handler {
 			writeError(w, fmt.Errorf("%w: the Origin header is %q and the Host header is %q", errOrigin, r.Header.Get("Origin"), r.Host))
 			return
 		}
-		clearCookie(w, r, plainTokenCookie)
 		if !requiresAuth(r.URL.Path) {
 			next.ServeHTTP(w, r)
 			return

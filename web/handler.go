@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
+	"github.com/belfry-io/belfry/metrics"
 )
 
 // Options configures a [Handler]. A field with its zero value uses the default.
@@ -69,8 +70,8 @@ type Options struct {
 	// beginning. By default, it requires one only after [core.Scheduler.Run] has been called.
 	Pod bool
 
-	Metrics *Metrics     // served at /metrics; by default only the cluster-wide gauges have values
-	Logger  *slog.Logger // logs each change and the user who made it; default slog.Default()
+	Metrics *metrics.Collector // served at /metrics; by default only the cluster-wide gauges have values
+	Logger  *slog.Logger       // logs each change and the user who made it; default slog.Default()
 }
 
 //go:embed dashboard
@@ -108,9 +109,9 @@ func Handler(s *core.Scheduler, opts *Options) http.Handler {
 	}
 	a.snapshots = &scopedSnapshots{all: newSnapshotCache(clusterwatch.NewReader(s, a.opts.Check))}
 	if a.opts.Metrics == nil {
-		a.opts.Metrics = NewMetrics()
+		a.opts.Metrics = metrics.New()
 	}
-	a.opts.Metrics.connect(a.snapshots.all)
+	a.connectMetrics()
 	files, err := fs.Sub(dashboard, "dashboard")
 	if err != nil {
 		panic(err) // unreachable: the directory name is a constant

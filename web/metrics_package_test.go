@@ -17,7 +17,8 @@ import (
 	"github.com/belfry-io/belfry/metrics"
 )
 
-func TestPackageMetricsHasTheSameSeries(t *testing.T) {
+// TestBothSourcesGiveTheSameSeries compares a collector that uses the snapshots of a Handler with one that reads its own.
+func TestBothSourcesGiveTheSameSeries(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		s, err := core.New(memory.New(), nil)
@@ -28,7 +29,8 @@ func TestPackageMetricsHasTheSameSeries(t *testing.T) {
 		if err := errors.Join(err, s.Put(t.Context(), core.Job{ID: "report", Schedule: core.Every(time.Minute)})); err != nil {
 			t.Fatal(err)
 		}
-		full, light := NewMetrics().Of(s), metrics.New().Of(s)
+		full, light := metrics.New(), metrics.New().Of(s)
+		Handler(s, &Options{Metrics: full})
 		full.JobLabel, light.JobLabel = true, true
 		retry := core.Event{Kind: core.EventRetry, Handler: "mail"}
 		full.Observe(retry)

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/metrics"
 )
 
 // sample scrapes the value of one series.
@@ -48,7 +49,7 @@ func TestLastSuccessSeriesSurvivesFailures(t *testing.T) {
 		time.Sleep(1200 * time.Millisecond)
 		b.put(core.Job{ID: "job", Handler: "bad", Schedule: core.Every(time.Second)})
 		time.Sleep(30 * time.Second)
-		fresh := NewMetrics() // has seen no event, as after a restart
+		fresh := metrics.New() // has seen no event, as after a restart
 		fresh.JobLabel = true
 		b.handler = Handler(b.s, &Options{Trust: everybody, Metrics: fresh})
 		if at := b.sample(`belfry_job_last_success_timestamp_seconds{belfry_job="job"}`); int64(at) != start.Unix()+1 {
@@ -92,13 +93,13 @@ func TestLateAlertIgnoresPolicyWaits(t *testing.T) {
 // runTwoSlowJobs runs two copies of job to their end. Each attempt times out after 20 seconds.
 func runTwoSlowJobs(t *testing.T, job core.Job, slots int) *fixture {
 	t.Helper()
-	store, metrics := memory.New(), NewMetrics()
+	store, collector := memory.New(), metrics.New()
 	t.Cleanup(func() { _ = store.Close() })
-	s, err := core.New(store, &core.Options{Concurrency: slots, OnEvent: metrics.Observe})
+	s, err := core.New(store, &core.Options{Concurrency: slots, OnEvent: collector.Observe})
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody, Metrics: metrics})}
+	b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody, Metrics: collector})}
 	for _, id := range []string{"a", "b"} {
 		s.Handle(id, func(ctx context.Context, _ core.Run) error { <-ctx.Done(); return ctx.Err() })
 		job.ID, job.Schedule, job.Timeout = id, core.Every(5*time.Second), 20*time.Second

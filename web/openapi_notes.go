@@ -107,9 +107,7 @@ errors.`,
 
 	"GET /tasks": `
 "id_prefix" matches the start of a task's own ID, the part after HANDLER and the tilde. "prefix" matches the start of the job ID
-and, unless it contains a tilde, of the own ID too. "state" also accepts "queued" for "waiting", "snoozed" for "retrying", and
-an outcome for the whole state that includes it. Without a state or a prefix, the list omits the errors of
-failed tasks.
+and, unless it contains a tilde, of the own ID too. Without a state or a prefix, the list omits the errors of failed tasks.
 
 "task_state" is the state by which the filter selects a task. The older member "state" is scheduled, paused, queued,
 running, snoozed, retrying or the task's outcome. If "payload_bytes" is larger than "payload_preview", read the

@@ -3,7 +3,6 @@ package web
 import (
 	"errors"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,13 +15,9 @@ import (
 // inPath encodes a job ID for a Location header, with unescaped commas.
 func inPath(id string) string { return strings.ReplaceAll(explain.PathSegment(id), "%2C", ",") }
 
-// runWithSuffix matches the end of an ID that RunWith has generated.
-var runWithSuffix = regexp.MustCompile(`:run:~([0-9a-v]{24})$`)
-
-// fromPath is the inverse of inPath for an unescaped segment. It also accepts the unchanged "~" in
-// the ID of a run with a custom payload, because clients of version 0.2.0 encode only slashes.
+// fromPath is the inverse of inPath for an unescaped segment.
 func fromPath(segment string) string {
-	return strings.NewReplacer("~", "/", ",", jobsyntax.TaskMark).Replace(runWithSuffix.ReplaceAllString(segment, ":run:,$1"))
+	return strings.NewReplacer("~", "/", ",", jobsyntax.TaskMark).Replace(segment)
 }
 
 // id returns the job ID from the path.
@@ -56,7 +51,7 @@ func (q *request) resolve(segment, decoded string, parse func(string) core.Trigg
 		return parse(decoded)
 	case strings.Contains(segment, "/"): // inPath leaves no slash
 		return parse(segment)
-	case q.hasRoute(pathTask) && !strings.Contains(segment, ":run:"): // see fromPath for the exception
+	case q.hasRoute(pathTask):
 		return parse(segment)
 	case q.mayCreateJob():
 		return parse(decoded)

@@ -93,17 +93,3 @@ func TestPreviewNeverWrites(t *testing.T) {
 		}
 	})
 }
-
-func TestPreviewOnAnOlderServer(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		b := newFixture(t, Options{Trust: nobody})
-		b.renameCalls("PreviewPut", "Unknown")
-		c := b.remote(b.as("editor", core.RoleEditor, core.Grant{}))
-		for range 2 { // the first preview must not create the job
-			if got := putAll(t, c, core.PutOptions{DryRun: true}, hourly("new", "work")); len(got) != 1 || got[0].Kind != core.PutCreated {
-				t.Errorf("got %+v", got)
-			}
-		}
-	})
-}

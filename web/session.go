@@ -161,10 +161,6 @@ func (q *request) logout() (any, error) {
 	return nil, nil //nolint:nilnil // a nil response means 204 No Content
 }
 
-// plainTokenCookie is the cookie in which release 0.6.0 kept a named token unencrypted. The server
-// clears it from every browser that sends it.
-const plainTokenCookie = "belfry-token"
-
 // clearCookie makes the browser delete a cookie, if the request has it.
 func clearCookie(w http.ResponseWriter, r *http.Request, name string) {
 	if _, err := r.Cookie(name); err == nil {

@@ -75,7 +75,6 @@ func TestObsoleteCookiesAreCleared(t *testing.T) {
 		}{
 			{"signing out", "DELETE", "session", "", b.signIn(named), 204},
 			{"signing in again", "PUT", "session", `{"token": "shared"}`, b.signIn("shared"), 204},
-			{"a cookie of release 0.6.0", "GET", "me", "", []string{"Cookie", "belfry-token=" + named}, 401},
 		} {
 			w := b.send(c.method, "/api/v1/"+c.path, c.body, c.headers...)
 			name, _, _ := strings.Cut(c.headers[1], "=")

@@ -108,7 +108,7 @@ func (q *request) taskFilter() (core.TaskFilter, error) {
 	if state == "" {
 		return f, nil
 	}
-	err := f.State.UnmarshalText([]byte(explain.ListedTaskState(state)))
+	err := f.State.UnmarshalText([]byte(state))
 	return f, err
 }
 
@@ -122,7 +122,7 @@ func (q *request) failedTasks() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	tasks, next, err := q.api.s.FailedTaskPage(q.Context(), core.FailedTaskQuery{After: q.query.Get("after"), Limit: limit})
+	tasks, next, err := q.api.s.TaskPage(q.Context(), core.TaskQuery{State: core.TaskFailed, After: q.query.Get("after"), Limit: limit})
 	return pageOfTasks(x, tasks, next), err
 }
 

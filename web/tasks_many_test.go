@@ -88,10 +88,8 @@ func TestTaskListKeepsItsReleasedStates(t *testing.T) {
 			fields := `"task_state":"` + state + `","state":"` + released + `"`
 			b.want(200, fields, "GET", "tasks", "")
 			b.want(200, fields, "GET", "tasks?state="+state, "")
-			if state != "ready" {
-				b.want(200, fields, "GET", "tasks?state="+released, "")
-			}
 		}
+		b.want(400, "waiting", "GET", "tasks?state=queued", "")
 	})
 }
 

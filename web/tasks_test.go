@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/metrics"
 )
 
 // want sends a request below /api/v1 and checks the status and a part of the response.
@@ -215,20 +216,20 @@ func checkListingsAreBounded(t *testing.T) {
 func TestOverviewOnlyCountsFailedTasks(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		metrics := NewMetrics()
-		metrics.JobLabel = true
-		b := newFixture(t, Options{Metrics: metrics})
+		collector := metrics.New()
+		collector.JobLabel = true
+		b := newFixture(t, Options{Metrics: collector})
 		b.put(hourly("report", "bad"))
 		b.enqueue(2, core.Task{Handler: "bad", AtMostOnce: true})
 		b.enqueue(2, core.Task{Handler: "work"})
 		child, _ := b.read("POST", "/api/v1/jobs/report/runs", `{"payload": 1}`)["job"].(string)
 		time.Sleep(5 * time.Second)
-		b.want(200, "no luck", "GET", "jobs/"+child, "") // clients of version 0.2.0 encode only slashes
+		b.want(200, "no luck", "GET", "jobs/"+child, "")
 		b.want(200, `"failed_tasks":3`, "GET", "overview", "")
 		b.want(200, "3 tasks have failed", "GET", "overview", "")
 		b.want(200, `"states":{"waiting":1}`, "GET", "jobs", "")
-		metrics.Observe(core.Event{Kind: core.EventEnded, Handler: "work~deleted"})
-		metrics.Observe(core.Event{Kind: core.EventRetry, Handler: "work", Tried: core.Attempt{Snoozed: true}})
+		collector.Observe(core.Event{Kind: core.EventEnded, Handler: "work~deleted"})
+		collector.Observe(core.Event{Kind: core.EventRetry, Handler: "work", Tried: core.Attempt{Snoozed: true}})
 		for _, path := range []string{"/api/v1/overview", "/api/v1/day", "/api/v1/jobs", "/metrics"} {
 			if text := b.send("GET", path, "").Body.String(); strings.Contains(text, jobsyntax.TaskMark) {
 				t.Errorf("%s names a task: %s", path, text)

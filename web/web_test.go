@@ -17,6 +17,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/metrics"
 )
 
 func TestMain(m *testing.M) {
@@ -39,8 +40,8 @@ type fixture struct {
 func newFixture(t *testing.T, opts Options) *fixture {
 	t.Helper()
 	store := memory.New()
-	metrics := NewMetrics()
-	s, err := core.New(store, &core.Options{Name: "p", OnEvent: metrics.Observe})
+	collector := metrics.New()
+	s, err := core.New(store, &core.Options{Name: "p", OnEvent: collector.Observe})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +78,7 @@ func newFixture(t *testing.T, opts Options) *fixture {
 		opts.Logger = slog.New(slog.NewTextHandler(logged, nil))
 	}
 	if opts.Metrics == nil {
-		opts.Metrics = metrics
+		opts.Metrics = collector
 	}
 	if opts.Trust == nil && opts.Token == "" && opts.ReadToken == "" {
 		opts.Trust = everybody

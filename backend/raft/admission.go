@@ -28,9 +28,6 @@ type admission struct {
 // proposeWithinQuota is like propose, but gives the result [core.ErrFull] to the operations for which
 // there is no room. They never reach the log, so members need not agree on the quota or know of it.
 func (n *node) proposeWithinQuota(ctx context.Context, k codec.Kind, body []byte) (*codec.ApplyResult, error) {
-	if k == codec.KindRewrite {
-		return n.proposeIfSupported(ctx, k, body)
-	}
 	if k != codec.KindBatch {
 		return n.propose(ctx, k, body)
 	}

@@ -64,7 +64,7 @@ func (n *node) handler() http.Handler {
 	mux.HandleFunc("POST "+pathApply, n.serveChange(codec.KindBatch, codec.CheckCompressedBatch))
 	mux.HandleFunc("POST "+pathAdopt, n.serveChange(codec.KindAdopt, validAdopt))
 	mux.HandleFunc("POST "+pathRewrite, n.serveChange(codec.KindRewrite, validRewrite))
-	mux.HandleFunc("POST "+pathGet, n.serveGet)
+	mux.HandleFunc("POST "+pathGet, serveRead(n, codec.DecodeGetQuery, n.getPage, codec.AppendRecords))
 	mux.HandleFunc("POST "+pathDue, serveRead(n, codec.DecodeDueQuery, n.due, codec.AppendRecords))
 	mux.HandleFunc("POST "+pathCount, serveRead(n, codec.DecodeDueQuery, n.count, codec.AppendCount))
 	mux.HandleFunc("POST "+pathList, serveRead(n, codec.DecodeListQuery, n.list, codec.AppendRecords))
@@ -156,18 +156,9 @@ func toResponseError(err error) *transport.ResponseError {
 	return &transport.ResponseError{Status: http.StatusServiceUnavailable, Code: codeUnavailable, Message: err.Error()}
 }
 
-// paramPaged is the URL parameter with which a client accepts the records for only the leading keys
-// of a Get. Older clients do not send it, and older members ignore it and return all records.
+// paramPaged is the URL parameter without which a member of version 0.6.0 responds to a Get with all
+// records, instead of those for the leading keys.
 const paramPaged = "paged"
-
-// serveGet returns the requested records, or their first page if the client accepts pages.
-func (n *node) serveGet(w http.ResponseWriter, r *http.Request) {
-	get := n.get
-	if r.URL.Query().Has(paramPaged) {
-		get = n.getPage
-	}
-	serveRead(n, codec.DecodeGetQuery, get, codec.AppendRecords)(w, r)
-}
 
 // serveRead returns a handler that runs a query on this member's local state.
 func serveRead[Q, R any](n *node, decode func([]byte) (Q, error), query func(context.Context, uint64, Q) (R, error), encode func([]byte, R) []byte) http.HandlerFunc {
@@ -199,8 +190,8 @@ func serveRead[Q, R any](n *node, decode func([]byte) (Q, error), query func(con
 // detect a broken connection.
 const watchHeartbeatInterval = 2 * time.Second
 
-// watchGapKey is the key of the change with which a member reports that it has dropped others. Older
-// pods ignore it, because it names no record.
+// watchGapKey is the key of the change with which a member reports that it has dropped others. It
+// names no record.
 const watchGapKey = "~watch-gap"
 
 // serveWatch streams changes as length-prefixed frames until the client disconnects.

@@ -16,13 +16,10 @@ func TestRelease_LargeBatch(t *testing.T) {
 		r, _ := s.impl.(*remoteClient)
 		q := storetest.LargeBatch(t, s)
 
-		// An older client sends no parameter and expects all records.
 		q.Keys = q.Keys[:6]
-		for path, want := range map[string]int{pathGet: 6, pathGet + "?" + paramPaged: 4} {
-			recs, err := readRemote(t.Context(), r, path, 0, q, codec.AppendGetQuery, codec.DecodeRecords)
-			if err != nil || len(recs) != want {
-				t.Errorf("%s returned %d records, want %d: %v", path, len(recs), want, err)
-			}
+		recs, err := readRemote(t.Context(), r, pathGet, 0, q, codec.AppendGetQuery, codec.DecodeRecords)
+		if err != nil || len(recs) != 4 {
+			t.Errorf("the first page has %d records, want 4: %v", len(recs), err)
 		}
 	})
 }

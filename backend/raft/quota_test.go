@@ -69,7 +69,7 @@ func TestRoomLimitsTheQuotaOnlyIfAQuorumLacksIt(t *testing.T) {
 		"two tight disks":                 {[]memberLimits{tight, ample, tight}, 5},
 		"one tight disk and a dead voter": {[]memberLimits{ample, tight}, 5},
 		"the tight member has died":       {[]memberLimits{ample, ample}, 90},
-		"configured or older members":     {[]memberLimits{configured, tight, {}}, 100},
+		"configured or unknown limits":    {[]memberLimits{configured, tight, {}}, 100},
 	} {
 		if got := tight.effective(roomOfQuorum(tc.reachable, 3)); got != tc.want {
 			t.Errorf("%s: the quota is %d, want %d", name, got, tc.want)

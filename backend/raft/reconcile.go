@@ -26,9 +26,9 @@ type ping struct {
 	NonVoter bool      `json:"nonVoter"`
 	Leads    bool      `json:"leads"`
 
-	MemoryQuota int64      `json:"memoryQuota,omitempty"` // 0 up to version 0.4.0
-	RoomQuota   int64      `json:"roomQuota,omitempty"`   // 0 up to version 0.5.0
-	LastKind    codec.Kind `json:"lastKind,omitempty"`    // the newest kind of log entry that the member can apply; 0 up to version 0.4.0
+	MemoryQuota int64      `json:"memoryQuota,omitempty"`
+	RoomQuota   int64      `json:"roomQuota,omitempty"`
+	LastKind    codec.Kind `json:"lastKind,omitempty"` // the newest kind of log entry that the member can apply; version 0.6.0 checks it before a rewrite
 }
 
 func (p *ping) limits() memberLimits { return memberLimits{quota: p.MemoryQuota, room: p.RoomQuota} }

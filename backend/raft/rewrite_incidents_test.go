@@ -1,16 +1,14 @@
 package raft
 
 import (
-	"errors"
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-func TestRewriteNeedsEveryMemberAndEndsInASnapshot(t *testing.T) {
+func TestRewriteReachesEveryMemberAndEndsInASnapshot(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		c := startCluster(t, 3)
@@ -24,18 +22,12 @@ func TestRewriteNeedsEveryMemberAndEndsInASnapshot(t *testing.T) {
 
 		follower := (c.leader() + 1) % 3
 		c.kill(follower)
-		if err := client.RewriteIncidents(t.Context(), entries); !errors.Is(err, core.ErrRefused) {
-			t.Errorf("without a member: %v", err)
-		}
-		c.restart(follower)
-		if _, err := c.mem[c.leader()].node.proposeIfSupported(t.Context(), codec.LastKind+1, nil); !errors.Is(err, core.ErrRefused) {
-			t.Errorf("for a kind that the members do not know: %v", err)
-		}
 		if err := client.RewriteIncidents(t.Context(), entries); err != nil {
 			t.Fatal(err)
 		}
+		c.restart(follower)
 
-		time.Sleep(5 * time.Second)
+		time.Sleep(15 * time.Second)
 		for i, member := range c.mem {
 			got, err := member.Log(t.Context(), core.LogQuery{Limit: 10})
 			if err != nil || len(got) != 1 || string(got[0].Data) != "erased" {

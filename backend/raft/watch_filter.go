@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
-// topicsParameter holds the filter of a client's watch. An older member ignores it and sends all changes.
+// topicsParameter holds the filter of a client's watch.
 const topicsParameter = "topics"
 
 // watchPath returns the path and query that request the changes for a watcher.

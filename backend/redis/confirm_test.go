@@ -24,6 +24,17 @@ func lagging(t *testing.T) (primary, replica *proctest.Redis, link *proctest.Pro
 	return primary, proctest.StartReplica(t, link.Addr), link
 }
 
+// urlWithoutWait returns the URL for a user of the servers who may not run WAIT.
+func urlWithoutWait(t *testing.T, primary *proctest.Redis, others ...*proctest.Redis) string {
+	t.Helper()
+	for _, server := range append(others, primary) {
+		if got := server.Command("ACL SETUSER hasty on >secret ~* &* +@all -wait"); !strings.HasPrefix(got, "+OK") {
+			t.Fatalf("ACL SETUSER: %q", got)
+		}
+	}
+	return "redis://hasty:secret@" + primary.Addr + "?unsafe=replicas"
+}
+
 // failOver kills the primary and promotes the replica.
 func failOver(t *testing.T, primary, replica *proctest.Redis) {
 	t.Helper()
@@ -33,12 +44,12 @@ func failOver(t *testing.T, primary, replica *proctest.Redis) {
 	}
 }
 
-// TestRelease_FailoverLosesUnconfirmedClaims shows that with unsafe=replicas, a failover loses
+// TestRelease_FailoverLosesUnconfirmedClaims shows that without WAIT, a failover loses
 // unreplicated claims and they can be granted again. It is the control for TestConfirmedClaimsOutliveFailover.
 func TestRelease_FailoverLosesUnconfirmedClaims(t *testing.T) {
 	t.Parallel()
 	primary, replica, link := lagging(t)
-	s := open(t, primary.URL("unsafe=replicas"))
+	s := open(t, urlWithoutWait(t, primary))
 	apply(t, s, create("a", epochDay, "due"))
 	rec := get(t, s, "a")
 	waitForReplica(t, primary)
@@ -113,7 +124,7 @@ func TestLossOfUnconfirmedWritesIsNoRollback(t *testing.T) {
 		{"learned of an adoption", outdated, nil},
 		{"connected", connect(confirm), nil},
 		{"connected without confirm", connect(""), nil},
-		{"connected with unsafe=replicas", connect("unsafe=replicas"), core.ErrEpoch},
+		{"connected without WAIT", openFollowing(t, urlWithoutWait(t, primary, replica), &address), core.ErrEpoch},
 	}
 	failOver(t, primary, replica)
 	address.Store(&replica.Addr)

@@ -65,7 +65,7 @@ func TestClientsResumeAfterLossyFailover(t *testing.T) {
 	primary, replica, link := lagging(t)
 	var address atomic.Pointer[string]
 	address.Store(&primary.Addr)
-	writer, bystander := openFollowing(t, primary.URL("unsafe=replicas"), &address), openFollowing(t, primary.URL(""), &address)
+	writer, bystander := openFollowing(t, urlWithoutWait(t, primary, replica), &address), openFollowing(t, primary.URL(""), &address)
 	apply(t, writer, create("a", epochDay, "kept"))
 	waitForReplica(t, primary)
 	awaitOlderReplica(t, replica)

@@ -36,9 +36,6 @@ func (s *Store) newReplication(ctx context.Context, v *view, n *nodePool, writes
 	if c := s.settings.Confirm; writes && c.Replicas > 0 {
 		r.minimum = goredis.NewCmd(ctx, "wait", c.Replicas, c.Within.Milliseconds())
 	}
-	if s.settings.accepts("replicas") {
-		return r
-	}
 	now := time.Now()
 	count, review := n.replicas.required(now)
 	if count > 0 || review || !n.replicas.none(now) {

@@ -87,7 +87,7 @@ const defaultGrace = 3 * time.Second
 // The program receives these environment variables:
 //
 //   - BELFRY_JOB, BELFRY_FIRE, BELFRY_NOMINAL, BELFRY_ATTEMPT and BELFRY_TRIGGER describe the run.
-//   - BELFRY_FENCING_TOKEN is [core.Run.Token]. BELFRY_TOKEN has the same value, for older programs.
+//   - BELFRY_FENCING_TOKEN is [core.Run.Token].
 //   - BELFRY_IDEMPOTENCY_KEY is [core.Run.IdempotencyKey].
 //   - BELFRY_AFTER is set if another job triggered the run.
 //   - BELFRY_LAST_SUCCESS is the fire time of the last successful run, if there is one.
@@ -261,7 +261,6 @@ func (e *Exec) environ(run core.Run, extra map[string]string) []string {
 		"BELFRY_NOMINAL="+nominal(&run),
 		"BELFRY_ATTEMPT="+strconv.Itoa(run.Attempt),
 		"BELFRY_FENCING_TOKEN="+strconv.FormatUint(run.Token, 10),
-		"BELFRY_TOKEN="+strconv.FormatUint(run.Token, 10),
 		"BELFRY_TRIGGER="+run.String(),
 		"BELFRY_IDEMPOTENCY_KEY="+run.IdempotencyKey(),
 	)

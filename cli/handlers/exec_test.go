@@ -66,7 +66,7 @@ func TestExecEnvironment(t *testing.T) {
 	}
 	lines := strings.Split(string(data), "\n")
 	for _, want := range []string{
-		"BELFRY_JOB=backup", "BELFRY_FIRE=2026-01-02T03:04:05Z", "BELFRY_ATTEMPT=2", "BELFRY_FENCING_TOKEN=7", "BELFRY_TOKEN=7",
+		"BELFRY_JOB=backup", "BELFRY_FIRE=2026-01-02T03:04:05Z", "BELFRY_ATTEMPT=2", "BELFRY_FENCING_TOKEN=7",
 		"BELFRY_NOMINAL=2026-01-02T03:04:05Z", "BELFRY_TRIGGER=backup@2026-01-02T03:04:05Z", "MINE=1", "KEPT=1", "IN=2",
 	} {
 		if !slices.Contains(lines, want) {

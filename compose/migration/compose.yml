@@ -32,7 +32,7 @@ services:
     <<: *raft-pod
     hostname: raft-1
     # --for makes the pod write the expected runs for the analyzer. test.sh stops the pod much sooner.
-    command: pod --wait 4m --evidence /evidence --leader --jobs-file /etc/belfry/jobs.yaml --for 1h
+    command: pod --wait 4m --evidence /evidence --jobs-file /etc/belfry/jobs.yaml --for 1h
   raft-2:
     <<: *raft-pod
     hostname: raft-2

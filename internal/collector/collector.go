@@ -44,8 +44,19 @@ type Collector struct {
 // "other".
 const maxHandlers = 100
 
+// A Handle refers to a Collector. An exported type embeds it to share the Collector with other packages
+// of this module, without exporting its methods.
+type Handle struct{ collector *Collector }
+
+func (h Handle) get() *Collector { return h.collector }
+
+// Of returns the Collector of a value that embeds a [Handle].
+func Of(h interface{ get() *Collector }) *Collector { return h.get() }
+
 // New returns a collector that has no cluster-wide gauges until [Collector.Connect] is called.
-func New() *Collector {
+func New() Handle { return Handle{newCollector()} }
+
+func newCollector() *Collector {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc("belfry_"+name, help, labels, nil)
 	}

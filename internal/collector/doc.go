@@ -1,4 +1,4 @@
-// Package collector defines the Prometheus metrics, which packages metrics and web export.
+// Package collector defines the Prometheus metrics, which package metrics exports and package web serves.
 //
 // belfry_failed_tasks counts up to 10,000, and belfry_overdue_tasks up to about 1,000.
 // belfry_census_age_seconds is 0 without a census, and +Inf until the first one ends. Counters start at 0, so

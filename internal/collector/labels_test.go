@@ -16,7 +16,7 @@ import (
 // Scheduler.Handle accepts any name, and every pod declares the handlers of its peers.
 func TestInvalidHandlerNameBreaksNoScrape(t *testing.T) {
 	t.Parallel()
-	m := New()
+	m := newCollector()
 	m.declare([]string{"caf\xe9", "caf\xe8", "mail"})
 	m.Observe(core.Event{Kind: core.EventRetry, Handler: "caf\xe9"})
 	w := httptest.NewRecorder()
@@ -32,7 +32,7 @@ func TestInvalidHandlerNameBreaksNoScrape(t *testing.T) {
 
 func TestHandlerLabelIsBounded(t *testing.T) {
 	t.Parallel()
-	m := New()
+	m := newCollector()
 	for i := range 2 * maxHandlers {
 		m.Observe(core.Event{Kind: core.EventRetry, Handler: fmt.Sprint("h", i)})
 	}

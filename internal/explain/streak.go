@@ -14,26 +14,7 @@ func Streak(j *core.JobStatus) core.FailureStreak {
 	case j.PodFailure != nil:
 		return core.FailureStreak{Times: j.PodFailure.Times, Since: j.PodFailure.Since}
 	}
-	// The status may come from an older server, which reports no streak.
-	visible, ended := streakInHistory(j)
-	failures := j.Counts.Failed + j.Counts.TimedOut + j.Counts.Lost
-	visible.AtLeast = !ended && visible.Times > 0 && failures > uint64(visible.Times)
-	return visible
-}
-
-// streakInHistory counts the latest failures in j.Recent, and reports whether a success precedes
-// them there.
-func streakInHistory(j *core.JobStatus) (streak core.FailureStreak, ended bool) {
-	for o := range RegularOutcomes(j) {
-		if o.Kind == core.Succeeded {
-			return streak, true
-		}
-		if Bad(o.Kind) {
-			streak.Times++
-			streak.Since = o.Fire
-		}
-	}
-	return streak, false
+	return core.FailureStreak{}
 }
 
 // InARow returns a phrase such as "14 times in a row" or "at least 5 times in a row".

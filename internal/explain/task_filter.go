@@ -6,23 +6,6 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// ListedTaskState translates a word that earlier versions showed as a task's state to the name of a
-// [core.TaskState], and returns any other word unchanged. The state includes more tasks than the word
-// did, so a bulk change must not use it.
-func ListedTaskState(word string) string {
-	switch word {
-	case "queued":
-		return core.TaskWaiting.String()
-	case "snoozed":
-		return core.TaskRetrying.String()
-	case "timed-out", "lost", "skipped-misfire":
-		return core.TaskFailed.String()
-	case "succeeded", "cancelled", "skipped-overlap":
-		return core.TaskFinished.String()
-	}
-	return word
-}
-
 // NeedsTaskScan reports whether [core.Scheduler.TaskPage] reads the tasks by ID, because the due
 // index does not list the filter's state.
 func NeedsTaskScan(f *core.TaskFilter) bool {

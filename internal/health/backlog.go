@@ -56,8 +56,7 @@ func (c *Cluster) Backlogs() []Backlog {
 	byName := map[string]Backlog{}
 	for i := range c.Survey.OverdueTasks {
 		sample := &c.Survey.OverdueTasks[i]
-		since := cmp.Or(sample.Since, DueTime(&sample.Oldest)) // an older server omits Since
-		byName[TasksName(&sample.Oldest)] = Backlog{Oldest: &sample.Oldest, Since: since, Count: sample.Count, AtLeast: true}
+		byName[TasksName(&sample.Oldest)] = Backlog{Oldest: &sample.Oldest, Since: sample.Since, Count: sample.Count, AtLeast: true}
 	}
 
 	for i := range c.Queues {

@@ -15,7 +15,7 @@ func TestStalledTasksTakeTheirCountsFromTheQueues(t *testing.T) {
 	late := now.Add(-2 * time.Minute)
 	survey := &core.Survey{Now: now, Pods: []core.Pod{{Beat: now, Queues: []string{"mail"}, Handlers: []string{"send", "bounce"}}}}
 	sampled := func(handler string) core.OverdueTasks {
-		return core.OverdueTasks{Oldest: core.JobStatus{Job: core.Job{ID: handler + "~1", Handler: handler, Queue: "mail"}, Next: late}, Count: 300}
+		return core.OverdueTasks{Oldest: core.JobStatus{Job: core.Job{ID: handler + "~1", Handler: handler, Queue: "mail"}, Next: late}, Count: 300, Since: late}
 	}
 	survey.OverdueTasks = []core.OverdueTasks{sampled("send"), sampled("bounce"), sampled("old")}
 	mail := core.QueueStatus{

@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
@@ -40,7 +39,7 @@ func (c *Cluster) Read(ctx context.Context, s Source) (err error) {
 	if c.FailedTasks, err = s.CountFailedTasks(ctx, MaxFailedTasks); err != nil {
 		return err
 	}
-	if err := c.readQueues(ctx, s); err != nil {
+	if c.Queues, err = s.Queues(ctx); err != nil {
 		return err
 	}
 	if err := c.ReadTasks(ctx, s); err != nil {
@@ -56,18 +55,10 @@ func (c *Cluster) ReadJoins(ctx context.Context, s JobReader, limit int) (err er
 	return err
 }
 
-func (c *Cluster) readQueues(ctx context.Context, s Source) (err error) {
-	c.Queues, err = s.Queues(ctx)
-	if errors.Is(err, errors.ErrUnsupported) { // an older server still has the survey's lower bounds
-		return nil
-	}
-	return err
-}
-
 // ReadTasks adds the facts about tasks that wait or keep failing. It reads nothing if there are none.
-func (c *Cluster) ReadTasks(ctx context.Context, s Source) error {
+func (c *Cluster) ReadTasks(ctx context.Context, s Source) (err error) {
 	if c.Queues == nil && len(c.Survey.OverdueTasks)+len(c.Survey.BlockedGroups) > 0 {
-		if err := c.readQueues(ctx, s); err != nil {
+		if c.Queues, err = s.Queues(ctx); err != nil {
 			return err
 		}
 	}

@@ -46,6 +46,8 @@ func TestShortDelayDoesNotHideAFailure(t *testing.T) {
 			ID: "a", Schedule: core.Every(5 * time.Second),
 			Next:   now.Add(-c.late),
 			Recent: []core.Outcome{{Kind: core.Failed, Started: now.Add(-c.lastRun), Ended: now.Add(-c.lastRun)}},
+
+			FailureStreak: &core.FailureStreak{Times: 1},
 		}
 		stalled, failing := judge.delay(&job) != nil, IsFailing(&job)
 		if h := judge.Health(&job); h.State != c.want || !stalled || !failing {

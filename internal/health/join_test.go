@@ -28,6 +28,7 @@ func TestJoinHealth(t *testing.T) {
 	t.Parallel()
 	running := []core.RunStatus{{State: core.RunStarted}}
 	failed := []core.Outcome{{Kind: core.Failed, Error: "secret"}}
+	once := &core.FailureStreak{Times: 1}
 	retryIn := func(d time.Duration) []core.RunStatus {
 		return []core.RunStatus{{Attempt: 2, State: core.RunWaiting, At: joinNow().Add(d)}}
 	}
@@ -49,13 +50,13 @@ func TestJoinHealth(t *testing.T) {
 		{"overdue", func(_, b *core.JobStatus) { b.Next = joinNow().Add(-time.Minute) }, "overdue since", ""},
 		{"manual", func(_, b *core.JobStatus) { b.Next = time.Time{} }, "starts only manually or after another job", ""},
 		{"running", func(_, b *core.JobStatus) { b.Pending = running }, "b (running)", ""},
-		{"failing", func(_, b *core.JobStatus) { b.Recent = failed }, "b (failing, next fire time", "belfry why b"},
+		{"failing", func(_, b *core.JobStatus) { b.Recent, b.FailureStreak = failed, once }, "b (failing, next fire time", "belfry why b"},
 		{"failing and running", func(_, b *core.JobStatus) {
-			b.Recent = failed
+			b.Recent, b.FailureStreak = failed, once
 			b.Pending = running
 		}, "b (failing, running)", "belfry why b"},
 		{"failing before any success", func(join, b *core.JobStatus) {
-			b.Recent = failed
+			b.Recent, b.FailureStreak = failed, once
 			join.Join.Succeeded = nil
 		}, "b (failing", ""},
 		{"paused", func(_, b *core.JobStatus) { b.Paused = &core.Paused{Reason: "secret"} }, "b (paused)", "belfry job resume b"},
@@ -171,7 +172,7 @@ func TestWindowBlocksOnlyAfterALostRun(t *testing.T) {
 		join.RequiresWithin, join.Recent = 10*time.Minute, c.join
 		judge := Judge{Now: joinNow(), Required: KnownJobs{
 			"a": {Job: core.Job{ID: "a", Schedule: core.Cron("0 2 * * *", "UTC"), OnSuccess: []string{"report"}}},
-			"b": {Job: core.Job{ID: "b", Schedule: core.Cron(c.cron, "UTC"), OnSuccess: []string{"report"}}, Recent: c.b},
+			"b": {Job: core.Job{ID: "b", Schedule: core.Cron(c.cron, "UTC"), OnSuccess: []string{"report"}}, Recent: c.b, FailureStreak: streakOf(c.b)},
 		}}
 		if w := judge.Join(join); w.Blocked != (c.remedy != "") || !strings.HasSuffix(w.Remedy.String(), c.remedy) {
 			t.Errorf("%s: got %+v", name, w)

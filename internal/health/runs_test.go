@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -40,7 +41,7 @@ func TestRunProblems(t *testing.T) {
 		{"blocks the next night", 24 * time.Hour, 1, nil, "severe: job-hung: running for 24h0m0s on p, while 1 fire time passed"},
 		{"hangs again", time.Hour, 60, []core.Outcome{ended(core.Cancelled, time.Hour)}, "severe: job-hung: running for 1h0m0s on p, while 60 fire times passed"},
 	} {
-		job := core.JobStatus{ID: "j", Behind: c.behind, Recent: c.recent}
+		job := core.JobStatus{ID: "j", Behind: c.behind, Recent: c.recent, FailureStreak: streakOf(c.recent)}
 		if c.running > 0 {
 			job.Pending = []core.RunStatus{{Claimed: now.Add(-c.running), Pod: "p", State: core.RunStarted}}
 		}
@@ -50,6 +51,19 @@ func TestRunProblems(t *testing.T) {
 			t.Errorf("%s: got  %q\nwant %q", c.name, got, c.want)
 		}
 	}
+}
+
+// streakOf returns the streak of a job whose whole history is recent, newest first.
+func streakOf(recent []core.Outcome) *core.FailureStreak {
+	var streak *core.FailureStreak
+	for i := 0; i < len(recent) && recent[i].Kind != core.Succeeded; i++ {
+		if recent[i].Kind == core.Failed {
+			streak = cmp.Or(streak, new(core.FailureStreak))
+			streak.Times++
+			streak.Since = recent[i].Fire
+		}
+	}
+	return streak
 }
 
 func TestFailingDoesNotDependOnTheHistory(t *testing.T) {

@@ -45,13 +45,17 @@ func roughSize(job *core.Job) int {
 
 // PutAll is like [core.Scheduler.PutAll].
 func (c *Client) PutAll(ctx context.Context, jobs []core.Job, o core.PutOptions) iter.Seq2[core.PutResult, error] {
+	method := "PutAll"
+	if o.DryRun {
+		method = "PreviewPut" // needs only the viewer role
+	}
 	return func(yield func(core.PutResult, error) bool) {
 		for first := true; first || len(jobs) > 0; first = false { // a call without jobs still creates the calendars
 			n := 0
 			for size := 0; n < len(jobs) && size < maxPutBytes; n++ {
 				size += roughSize(&jobs[n])
 			}
-			for r, err := range c.putPage(ctx, jobs[:n], o) {
+			for r, err := range stream[core.PutResult](ctx, c, method, jobs[:n], o) {
 				if !yield(r, err) || err != nil {
 					return
 				}

@@ -27,7 +27,7 @@ func decodePayload(text string) (core.Payload, error) {
 		return core.Payload{}, err //nolint:wrapcheck // the caller adds the context
 	}
 	if !strings.HasSuffix(text, opaqueMark) {
-		if value := core.RawJSON(data); value.Len() == len(data) { // older versions mark nothing
+		if value := core.RawJSON(data); value.Len() == len(data) { // RawJSON must not change the bytes
 			return value, nil
 		}
 	}

@@ -32,6 +32,7 @@ import (
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/metrics"
 	"github.com/belfry-io/belfry/test/internal/runlog"
 	"github.com/belfry-io/belfry/web"
 )
@@ -145,14 +146,14 @@ func run(ctx context.Context, args []string) error {
 	p.options.Logger = slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	slog.SetDefault(p.options.Logger) // also used by stores that log
 	p.faults.log = p.options.Logger
-	metrics := web.NewMetrics()
+	collector := metrics.New()
 	var tasks *runlog.Writer
 	if p.taskLog != "" {
 		if tasks, err = runlog.Append(p.taskLog); err != nil {
 			return err
 		}
 		defer tasks.Close() //nolint:errcheck // every write is unbuffered and checked
-		p.options.OnEvent = p.onEvent(tasks, metrics)
+		p.options.OnEvent = p.onEvent(tasks, collector)
 	}
 	store, err := all.Openers().Open(ctx, p.backend)
 	if err != nil {
@@ -170,7 +171,7 @@ func run(ctx context.Context, args []string) error {
 		s.Handle("task", p.taskHandler(tasks))
 	}
 	if p.socket != "" {
-		if err := serve(ctx, p.socket, web.Handler(s, &web.Options{Trust: func(*http.Request) bool { return true }, Metrics: metrics})); err != nil {
+		if err := serve(ctx, p.socket, web.Handler(s, &web.Options{Trust: func(*http.Request) bool { return true }, Metrics: collector})); err != nil {
 			return errors.Join(err, store.Close())
 		}
 	}

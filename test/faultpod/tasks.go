@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/metrics"
 	"github.com/belfry-io/belfry/test/internal/runlog"
-	"github.com/belfry-io/belfry/web"
 )
 
 // onEvent logs confirmed successes and the pod's sessions. It passes all events on to the pod's
 // metrics and logger.
-func (p *config) onEvent(log *runlog.Writer, metrics *web.Metrics) func(core.Event) {
+func (p *config) onEvent(log *runlog.Writer, collector *metrics.Collector) func(core.Event) {
 	return func(e core.Event) {
 		switch {
 		case e.Kind == core.EventEnded && e.Outcome.Kind == core.Succeeded:
@@ -21,7 +21,7 @@ func (p *config) onEvent(log *runlog.Writer, metrics *web.Metrics) func(core.Eve
 		case e.Kind == core.EventSession:
 			log.Add(&runlog.Line{Step: runlog.SessionLost, Session: e.Session})
 		}
-		metrics.Observe(e)
+		collector.Observe(e)
 		e.Log(p.options.Logger)
 	}
 }

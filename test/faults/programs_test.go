@@ -39,7 +39,7 @@ func jobsFile(t *testing.T, text string) []string {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return []string{"--backend", "memory", "--leader", "--jobs-file", file}
+	return []string{"--backend", "memory", "--jobs-file", file}
 }
 
 // lines returns the number of lines in a file that the test's programs append to.

@@ -2,8 +2,7 @@
 // operations and their scopes, so this file knows nothing about roles.
 import { api } from './lib.js';
 
-// user is the response to GET /me. It is undefined as long as no request has succeeded, for example
-// because an older pod serves the API.
+// user is the response to GET /me. It is undefined as long as no request has succeeded.
 export let user;
 
 export async function loadUser() {

@@ -91,10 +91,7 @@ export class LogSource {
 	async #read(line, limit = perPage) {
 		const { q } = this.query;
 		const attempt = this.log?.attempt || this.query.attempt;
-		const got = await api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit })}`);
-		// During an upgrade, the response can come from an older pod, which sends only plain lines.
-		got.styled ||= got.lines.map(({ number, text, cut }) => ({ number, spans: [{ text }], cut_end: cut }));
-		return got;
+		return api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit })}`);
 	}
 
 	// open loads the first rows. The log of a running attempt opens at its end.

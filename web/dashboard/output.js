@@ -11,8 +11,7 @@ export function loadStyles() {
 	return loading;
 }
 
-// styled converts spans to elements and text nodes. It returns the raw text if the response came
-// from an older pod, which sends no spans.
+// styled converts spans to elements and text nodes. It returns the raw text if there are no spans.
 export const styled = (spans, raw) => spans?.map(node) ?? raw;
 
 function node(span) {

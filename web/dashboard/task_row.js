@@ -12,10 +12,9 @@ const problemOf = t => t.health.state === 'failing' && t.health.problem;
 export const errorText = t => problemOf(t) || t.error || '';
 export const errorOf = t => problemOf(t) || t.error && styled(t.error_spans, t.error);
 
-// row renders a task. The argument listed is the state of the whole list, if it has one. If grouped
-// is set, a heading above the row already shows the error.
-export function row(t, listed, grouped) {
-	const state = t.task_state || listed || t.state; // older pods send no task_state
+// row renders a task. If grouped is set, a heading above the row already shows the error.
+export function row(t, grouped) {
+	const state = t.task_state;
 	const detail = t.state !== state && details.includes(t.state) && t.state;
 	const stalled = ['unserved', 'unreadable', 'stuck'].includes(t.health.state);
 	const error = !grouped && errorOf(t);

@@ -123,7 +123,7 @@ function list(d, view) {
 	const continued = page.query.has('after');
 	return [
 		view.state === 'finished' && h('p.soft.coverage', 'Finished tasks are sorted by ID, and are listed until their retention ends.'),
-		h('div.task-list', { 'data-k': 'tasks' }, isByError(view) ? byError(d.tasks, view.state, !d.after && !continued) : h('ul.tasks', d.tasks.map(t => row(t, view.state)))),
+		h('div.task-list', { 'data-k': 'tasks' }, isByError(view) ? byError(d.tasks, !d.after && !continued) : h('ul.tasks', d.tasks.map(t => row(t)))),
 		d.after && h('p.center', !d.tasks.length && 'Not all tasks have been searched. ',
 			h('a', { href: tasksLink({ ...view, after: d.after }) }, d.tasks.length ? 'Next page' : 'Continue search')),
 		d.after && isByID(view) && !view.handler && handlerLinks(view),

@@ -19,19 +19,6 @@ import (
 // EnvToken is the environment variable that holds the token for an https:// backend.
 const EnvToken = "BELFRY_API_TOKEN" //nolint:gosec // the name of a variable
 
-// apiToken returns the token from the environment. It falls back to BELFRY_TOKEN, unless the exec
-// handler has put a run's fencing token there.
-func (env *Env) apiToken() string {
-	if token, _ := env.LookupEnv(EnvToken); token != "" {
-		return token
-	}
-	token, _ := env.LookupEnv("BELFRY_TOKEN")
-	if fencing, _ := env.LookupEnv("BELFRY_FENCING_TOKEN"); token == fencing {
-		return ""
-	}
-	return token
-}
-
 // IsHTTP reports whether address is the URL of a belfry server's HTTP API.
 func IsHTTP(address string) bool {
 	scheme, _, found := strings.Cut(strings.ToLower(address), "://")
@@ -44,7 +31,7 @@ func (env *Env) connectHTTP(address string) (_ client.Client, done func(), _ err
 	if err != nil || u.Host == "" || u.User != nil {
 		return nil, nil, Usagef("--backend: the URL is invalid or contains credentials; use https://HOST:PORT, and put the token in %s", EnvToken)
 	}
-	token := env.apiToken()
+	token, _ := env.LookupEnv(EnvToken)
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	plain := u.Scheme == "http" && !web.IsLoopback(u.Host)
 	for name, values := range u.Query() {

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/handlers"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/metrics"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -55,7 +56,7 @@ func Listen(env *cmdutil.Env, c *cli.Context) (*Server, error) {
 		}
 		return nil, nil //nolint:nilnil // a nil Server means that HTTP is disabled
 	}
-	w := &Server{options: web.Options{ReadOnly: c.Bool("http-read-only"), Hosts: cmdutil.ParseList(c.String(flagHosts)), Metrics: web.NewMetrics(), CheckJob: handlers.Check}}
+	w := &Server{options: web.Options{ReadOnly: c.Bool("http-read-only"), Hosts: cmdutil.ParseList(c.String(flagHosts)), Metrics: metrics.New(), CheckJob: handlers.Check}}
 	w.options.TrustCLI = true
 	w.options.Metrics.JobLabel = c.Bool(flagJobMetrics)
 	var err error

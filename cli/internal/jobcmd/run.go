@@ -100,7 +100,6 @@ func parseRun(env *cmdutil.Env, c *cli.Context) (func(context.Context, client.Cl
 			return runWithPayload(ctx, s, id, payload)
 		}, err
 	}
-	// An older server has RunNow, but not RunWithParams.
 	return func(ctx context.Context, s client.Client) (core.Trigger, error) { return s.RunNow(ctx, id) }, nil
 }
 

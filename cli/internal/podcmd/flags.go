@@ -31,7 +31,6 @@ const defaultSettle = 3 * time.Second
 func podFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "name", Usage: "`NAME` to display for this pod; the default is the host name, followed by the port if you use \"--backend raft\" [$" + envPodName + "]"},
-		&cli.BoolFlag{Name: "leader", Usage: "accepted for compatibility; --jobs-file implies this flag"},
 		&cli.StringFlag{Name: "jobs-file", Usage: "job `FILE` to import at startup, or \"-\" for standard input"},
 		&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from the job file; to preview the deletions, run \"belfry job import --prune --dry-run\""},
 		&cli.BoolFlag{Name: "reload", Usage: "import --jobs-file again whenever the file changes, including a file in a Kubernetes ConfigMap volume"},
@@ -148,11 +147,7 @@ func (plan *podPlan) check(c *cli.Context) error {
 	if c.IsSet("settle") && !c.IsSet("for") {
 		return cmdutil.Usagef("--settle requires --for; add \"--for DURATION\", or remove --settle")
 	}
-	switch leader, file := c.Bool("leader"), c.String("jobs-file"); {
-	case leader && file == "":
-		return cmdutil.Usagef("--leader requires a job file to import; add \"--jobs-file FILE\"")
-	case c.IsSet("leader") && !leader && file != "":
-		return cmdutil.Usagef("--jobs-file cannot be combined with --leader=false; remove one of them")
+	switch file := c.String("jobs-file"); {
 	case c.Bool("prune") && file == "":
 		return cmdutil.Usagef("--prune requires a job file; add \"--jobs-file FILE\"")
 	case c.Bool("prune") && file == "-":

@@ -5,7 +5,6 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // filterNames returns the names of [filterFlags].
@@ -26,16 +25,6 @@ func filterFlags(states string) []cli.Flag {
 		&cli.StringFlag{Name: "group", Usage: "select only tasks in the concurrency group `NAME`"},
 		&cli.StringFlag{Name: "state", Usage: "select only tasks in the `STATE`: " + states},
 	}
-}
-
-// listFilterOf is like filterOf, but also accepts the states that earlier versions listed.
-func listFilterOf(c *cli.Context) (core.TaskFilter, error) {
-	if state := explain.ListedTaskState(c.String("state")); state != c.String("state") {
-		if err := c.Set("state", state); err != nil {
-			return core.TaskFilter{}, cmdutil.Usagef("--state: %v", err)
-		}
-	}
-	return filterOf(c)
 }
 
 // filterOf returns the tasks that the flags select. It refuses the empty value of an unset shell

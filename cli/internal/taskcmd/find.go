@@ -12,9 +12,6 @@ import (
 
 // selected returns the tasks on all pages of a query.
 func selected(ctx context.Context, s client.Client, query core.TaskQuery) iter.Seq2[core.JobStatus, error] {
-	if query.State == core.TaskFailed { // older servers have this method too
-		return matching(ctx, s, &query, s.FailedTasks(ctx))
-	}
 	return func(yield func(core.JobStatus, error) bool) {
 		q := query
 		byID := explain.NeedsTaskScan(&q.TaskFilter)
@@ -22,7 +19,7 @@ func selected(ctx context.Context, s client.Client, query core.TaskQuery) iter.S
 		for {
 			tasks, next, err := s.TaskPage(ctx, q)
 			switch {
-			case byID && isRefused(err):
+			case byID && errors.Is(err, core.ErrInvalid): // the page has reached its bound, so read all jobs instead
 				matching(ctx, s, &q, s.Jobs(ctx, core.JobQuery{Prefix: explain.TaskJobPrefix(&q.TaskFilter), After: q.After}))(yield)
 				return
 			case err != nil:
@@ -40,12 +37,6 @@ func selected(ctx context.Context, s client.Client, query core.TaskQuery) iter.S
 			q.After = next
 		}
 	}
-}
-
-// isRefused reports whether a server is too old to list tasks by ID, or has reached the bound of one
-// page. The command then reads all jobs instead.
-func isRefused(err error) bool {
-	return errors.Is(err, core.ErrInvalid) || errors.Is(err, errors.ErrUnsupported)
 }
 
 // matching returns the tasks in jobs that match q.

@@ -59,7 +59,7 @@ func runList(env *cmdutil.Env, c *cli.Context) error {
 	case c.NArg() == 1 && c.Args().First() == "":
 		return cmdutil.Usagef("PREFIX is empty; give the start of an ID, or omit the argument")
 	}
-	filter, err := listFilterOf(c)
+	filter, err := filterOf(c)
 	if err != nil {
 		return err
 	}

@@ -58,8 +58,8 @@ func (l *Label) Lane() ID {
 }
 
 // SlotOrder returns the time that orders the slot request of a run with the given due time: jobs
-// go first, and then tasks by priority. A group's record compares only times, because older pods
-// share it, so each level counts as 100 days.
+// go first, and then tasks by priority. A group's record compares only times, so each
+// level counts as 100 days.
 func (l *Label) SlotOrder(due clock.Micros) clock.Micros {
 	if l.Job {
 		return due

@@ -81,7 +81,7 @@ func skippedAmong(job *jobdef.Job, ended []step.EndedRun) []SkippedRange {
 }
 
 // recallSkipped notes the fire times that an interrupted restore has skipped when it wrote the job
-// here. If an older pod has dropped that time, it notes those before the restore began.
+// here. If the job lacks that time, it notes those before the restore began.
 func (r *restorer) recallSkipped(p, here *parcel) {
 	if until := here.state.Transit.OrZero().SkippedUntil; until != 0 || !r.options.RunMissed {
 		r.noteSkippedUntil(p, max(until, r.move.ID))

@@ -25,7 +25,6 @@ type Maintenance struct {
 	Cordons []Cordon `json:"cordons"`
 
 	// Past lists the holds that ended last, because the notifier may not have run during them.
-	// Version 0.3.0 drops the list.
 	Past []HoldPeriod `json:"past,omitempty"`
 
 	// The overrides have their own record, which [ReadMaintenance] reads too.
@@ -57,8 +56,8 @@ type Hold struct {
 // holdFields has the fields of a Hold without its methods.
 type holdFields Hold
 
-// A storedHold records the opposite of Strict. Version 0.3.0 neither sets nor preserves that field,
-// so a hold that it has written stops every job, as its user expects.
+// A storedHold records the opposite of Strict. A hold that was stored without that field
+// therefore stops every job.
 type storedHold struct {
 	holdFields
 

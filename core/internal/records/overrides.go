@@ -78,8 +78,7 @@ func compareSubjects(a, b Override) int {
 	return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Queue, b.Queue))
 }
 
-// Overrides is the value of the record keyspace.OverridesKey. It is sorted by group and queue. The record
-// is separate from that of the holds, which version 0.4.0 rewrites without its unknown fields.
+// Overrides is the value of the record keyspace.OverridesKey. It is sorted by group and queue.
 type Overrides []Override
 
 // Put adds overrides. A limit or rate has two layers: a value with an end suspends the value without, and

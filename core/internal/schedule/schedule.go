@@ -89,7 +89,7 @@ func Unsupported(text string) Schedule {
 	return Schedule{kind: scheduleUnsupported, expr: text}.withError(problem, scheduleSyntaxHint)
 }
 
-// StoredManual returns a schedule whose text is [Manual] in a syntax that older pods can parse.
+// StoredManual returns a schedule with the stored text of [Manual], which is a one-off at the maximum fire time.
 func StoredManual() Schedule {
 	return Schedule{kind: scheduleUnsupported, expr: "at " + formatInstant(maxFireMs)}
 }
@@ -214,9 +214,8 @@ func hashOf(id string) cron.Hash {
 	return func(position uint64) uint64 { return keyspace.Mix(keyspace.Hash(id) + position*0x9e3779b97f4a7c15) }
 }
 
-// ForStore returns a form of the schedule that every released version can parse. Older versions
-// reject a wrapping hash range such as H(22-2), so an expression with such a range is resolved for
-// the job ID before it is stored.
+// ForStore returns the stored form of the schedule. An expression with a wrapping hash range, such as
+// H(22-2), is resolved for the job ID. Definitions are compared in this form, so it must not change.
 func (s Schedule) ForStore(id string) Schedule {
 	if s.kind == scheduleCron && s.unresolvedHash && s.problem == "" && cron.OverEnd(s.expr) {
 		return s.For(id)

@@ -1,7 +1,7 @@
 package simswitch
 
 const (
-	// StoredRuns is the maximum number of live runs of a job. Older pods cannot decode more.
+	// StoredRuns is the maximum number of live runs of a job. It is part of the stored format.
 	StoredRuns = 64
 
 	storedOutbox   = 32 // outbox size at which the job stops starting runs

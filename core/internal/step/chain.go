@@ -49,8 +49,8 @@ func (l downstreamLinks) triggeredBy(kind OutcomeKind) []string {
 	return slices.Compact(ids)
 }
 
-// targets returns the downstream jobs that have not acknowledged an outbox entry. Older pods do not
-// store this list, so for their entries it is derived from l.
+// targets returns the downstream jobs that have not acknowledged an outbox entry. If the entry was
+// stored without this list, it is derived from l.
 func (l downstreamLinks) targets(item *outboxEntry) []string {
 	if item.To != nil {
 		return slices.Clone(item.To)
@@ -104,7 +104,6 @@ func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
 
 // onlyForJoins reports whether the entry carries a late success to the jobs that the corrected
 // outcome has already triggered. Those jobs must not run again, but a join still needs the success.
-// Older pods derive no targets for such an entry, and discard it.
 func (e *outboxEntry) onlyForJoins() bool { return e.Corrects == Succeeded }
 
 // appendToOutbox gives an entry its ID and stores it, unless it has no downstream jobs.

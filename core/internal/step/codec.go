@@ -41,23 +41,18 @@ func (state *State) newBuffer() []byte {
 // AppendState appends the stored form of state to b. It does not check list lengths; DecodeState
 // rejects a list that exceeds its limit.
 func AppendState(b []byte, state *State) []byte {
-	// An older client would treat a tombstone that it cannot read as a duplicate, and drop its own task.
-	if !state.Compact || state.Mode == ModeDeleted {
+	if !state.Compact || state.Mode == ModeDeleted { // a tombstone's state is always JSON
 		return appendJSONState(b, state)
-	}
-	if state.HasClaim() {
-		b = append(b, newerFormatPrefix...)
 	}
 	return appendCompactState(b, state)
 }
 
-// newerFormatPrefix precedes the compact state of a running task. Version 0.4.0 and earlier replace a
-// state that looks corrupt, and with it the claim, but they refuse to change a state with a newer format.
-const newerFormatPrefix = `{"f":3,`
+// runningPrefix precedes the compact state of a running task if version 0.5.0 or 0.6.0 has stored it.
+const runningPrefix = `{"f":3,`
 
-// compactPart returns a stored state without newerFormatPrefix, and reports whether it is compact.
+// compactPart returns a stored state without runningPrefix, and reports whether it is compact.
 func compactPart(b []byte) ([]byte, bool) {
-	b = bytes.TrimPrefix(b, []byte(newerFormatPrefix))
+	b = bytes.TrimPrefix(b, []byte(runningPrefix))
 	return b, format.IsCompact(b)
 }
 

@@ -53,7 +53,6 @@ func goldenCompact() (State, []byte) {
 
 func TestCompactGolden(t *testing.T) {
 	st, want := goldenCompact()
-	want = append([]byte(`{"f":3,`), want...) // the task is running
 	if got := EncodeState(&st); !slices.Equal(got, want) {
 		t.Errorf("the encoding has changed to %x", got)
 	}
@@ -68,7 +67,7 @@ func withChecksum(b []byte) []byte {
 
 func TestCompactCorruption(t *testing.T) {
 	_, compact := goldenCompact()
-	for _, prefix := range []string{"", newerFormatPrefix} {
+	for _, prefix := range []string{"", runningPrefix} {
 		whole := append([]byte(prefix), compact...)
 		for bit := range 8 * len(whole) {
 			flipped := slices.Clone(whole)

@@ -10,15 +10,13 @@ import (
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 )
 
-// An extension holds the parts of a job's state that versions 0.1.0 and 0.2.0 do not know. Those
-// versions preserve unknown top-level fields, but drop unknown fields inside runs and the outbox.
-// The extension is therefore stored in its own top-level field, "ext", and refers to runs by fire
-// time. Few jobs have an extension.
+// An extension holds the optional parts of a job's state, runs and outbox. It is stored in its own top-level
+// field, "ext", and refers to runs by fire time. Few jobs have an extension.
 type extension struct {
 	Names     jobNames               `json:"names,omitempty"`
 	Retired   []retiredRun           `json:"retired,omitempty"`
 	Targets   map[clock.Micros][]int `json:"to,omitempty"`    // remaining downstream jobs, keyed by outbox entry ID
-	Joins     map[clock.Micros][]int `json:"joins,omitempty"` // the same for entries that older pods must not deliver
+	Joins     map[clock.Micros][]int `json:"joins,omitempty"` // the same for entries that only joins receive
 	Sent      clock.Micros           `json:"sent,omitempty"`
 	Floor     clock.Micros           `json:"floor,omitempty"`
 	Rollouts  []storedRollout        `json:"rollouts,omitempty"`
@@ -143,7 +141,7 @@ func decodeJSON[T any](d *decoder) *T {
 }
 
 // mergeExtension copies the decoded extension into state. It ignores data about runs and outbox
-// entries that an older pod has removed.
+// entries that the state no longer has.
 func (d *decoder) mergeExtension(state *State) {
 	x := d.extension
 	state.Failure = x.Failure

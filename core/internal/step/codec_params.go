@@ -41,8 +41,7 @@ func (state *State) hasParams() bool {
 	return false
 }
 
-// encodeParams returns the values of all runs. They are a top-level field of the state, because an
-// older version that copies the state drops unknown fields anywhere else.
+// encodeParams returns the values of all runs. They are a top-level field of the state.
 func encodeParams(state *State) []byte {
 	var list []storedParams
 	for fire, values := range state.paramFields() {
@@ -58,7 +57,7 @@ func encodeParams(state *State) []byte {
 	return format.MarshalPlain(list)
 }
 
-// attach gives the values to their runs. It ignores the runs that an older version has removed.
+// attach gives the values to their runs. It ignores the runs that the state no longer has.
 func (p *storedParams) attach(state *State) {
 	for fire, values := range state.paramFields() {
 		if slices.Contains(p.Fires, fire) {

@@ -293,8 +293,7 @@ func (c *Counts) list() [8]*uint64 {
 }
 
 // appendPastAttempts appends the earlier attempts of all runs as one list. Each attempt includes
-// the fire time of its run. The list is a top-level field because older pods preserve unknown
-// top-level fields, but drop unknown fields inside a run.
+// the fire time of its run. The list is a top-level field of the state.
 func appendPastAttempts(b []byte, key string, runs []Run) []byte {
 	before := len(b)
 	for i := range runs {

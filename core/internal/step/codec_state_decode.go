@@ -378,8 +378,7 @@ type runAttempt struct {
 	PastAttempt
 }
 
-// attach adds the attempt to its run. If an older pod has ended the run and left the attempt
-// behind, the attempt is dropped.
+// attach adds the attempt to its run. It drops the attempt if the state no longer has that run.
 func (t *runAttempt) attach(runs []Run) {
 	for i := range runs {
 		if r := &runs[i]; r.Fire == t.fire {
@@ -425,7 +424,7 @@ func (d *decoder) attemptField(attempt *runAttempt, name []byte) {
 }
 
 // A runOrigin pairs the fire time of a live run with the upstream run that triggered it. Origins
-// are stored outside the runs, so that older pods preserve them.
+// are stored outside the runs.
 type runOrigin struct {
 	runFire clock.Micros
 	origin

@@ -15,8 +15,7 @@ const (
 )
 
 // appendStreak appends the mark as [failures, successes, count, since, atLeast]. The last three
-// fields are omitted if there is no streak, and atLeast is either 1 or omitted. The mark is a
-// top-level field, because older pods drop unknown fields inside the extension.
+// fields are omitted if there is no streak, and atLeast is either 1 or omitted.
 func appendStreak(b []byte, key string, mark *streakMark) []byte {
 	if mark.failures == 0 {
 		return b

@@ -7,7 +7,7 @@ import (
 )
 
 // storedWorks holds the Work of the recent outcomes that are not regular, by fire time. It is a top-level
-// field of the state, because an older version that rewrites the state drops unknown parts of an outcome.
+// field of the state.
 type storedWorks map[clock.Micros]Work
 
 func appendWorks(b []byte, key string, outcomes []RecentOutcome) []byte {
@@ -23,7 +23,7 @@ func appendWorks(b []byte, key string, outcomes []RecentOutcome) []byte {
 	return append(append(b, key...), format.MarshalPlain(works)...)
 }
 
-// attach ignores the outcomes that an older version has dropped.
+// attach ignores the outcomes that the state no longer has.
 func (w storedWorks) attach(outcomes []RecentOutcome) {
 	if len(w) == 0 {
 		return

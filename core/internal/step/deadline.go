@@ -17,8 +17,7 @@ func (s *stepper) waitsWithDeadline() bool {
 	return len(s.state.Runs) > 0 || s.state.awaitsFirstAttempt(s.spec)
 }
 
-// enforceDeadline ends a waiting task whose deadline has passed (R41). The outcome is TimedOut,
-// because older pods cannot decode a new kind.
+// enforceDeadline ends a waiting task whose deadline has passed (R41). The outcome is TimedOut.
 func (s *stepper) enforceDeadline() {
 	if !s.spec.MissesDeadline(s.env.Now) || !s.waitsWithDeadline() || s.state.Transit.Waits() {
 		return

@@ -20,9 +20,6 @@ const maxPods = 500
 // A rollout is an every_pod trigger that has not started on all of its pods yet. A pod stays in the
 // rollout while it is busy with an earlier run, or while the record has no room for another live
 // run.
-//
-// Rollouts are not stored as waiting runs, because an older pod would fan out each such run to all
-// pods again.
 type rollout struct {
 	Fire    clock.Micros   `json:"f"`
 	Nominal clock.Micros   `json:"n"`

@@ -16,9 +16,8 @@ type Streak struct {
 	AtLeast bool         // the streak may be longer, and may have begun earlier
 }
 
-// A streakMark is a Streak together with the job's counters at the time it was stored. Older pods
-// preserve the mark without updating it, but they do update the counters, so the difference shows
-// what has happened since. A job that has never failed has the zero mark, which is not stored.
+// A streakMark is a Streak together with the job's counters at the time it was stored, which show
+// whether it is current. A job that has never failed has the zero mark, which is not stored.
 type streakMark struct {
 	Streak
 
@@ -44,28 +43,9 @@ func (state *State) FailureStreak(spec *jobdef.Spec) Streak {
 		return mark.Streak
 	}
 
-	// An older pod has recorded the latest outcomes.
+	// The state was stored without a current mark.
 	known, complete := state.streakInHistory()
-	if complete {
-		return known
-	}
-	short := state.Failure
-	if short != nil && short.Succeeded == state.Counts.Succeeded && short.streak().Count > known.Count {
-		known = short.streak()
-	}
-	switch {
-	case mark.successes == state.Counts.Succeeded && mark.failures <= failures:
-		streak := mark.Streak
-		streak.Count += failures - mark.failures
-		if mark.Count == 0 && streak.Count > 0 { // an older pod has recorded the first failure
-			streak.Since = known.Since
-			streak.AtLeast = streak.Count > known.Count
-		}
-		return streak
-	case mark.failures == failures && known.Count == 0: // older pods have recorded only successes
-		return Streak{}
-	}
-	known.AtLeast = true
+	known.AtLeast = !complete && known.Count > 0
 	return known
 }
 

@@ -27,15 +27,6 @@ func (f *fleetRecord) endRuns(n int, kind OutcomeKind) clock.Micros {
 	return first
 }
 
-// endRunsOnOlderPod is like endRuns, but leaves the mark unchanged as an older pod does.
-func (f *fleetRecord) endRunsOnOlderPod(n int, kind OutcomeKind) clock.Micros {
-	f.t.Helper()
-	mark := f.st.streak
-	first := f.endRuns(n, kind)
-	f.st.streak = mark
-	return first
-}
-
 func (f *fleetRecord) wantStreak(want Streak) {
 	f.t.Helper()
 	got := f.st.FailureStreak(f.spec)
@@ -82,33 +73,19 @@ func TestStreakSurvivesAnEditButNotDeletion(t *testing.T) {
 	f.wantStreak(Streak{Count: 15, Since: first})
 }
 
-func TestStreakWithOlderPods(t *testing.T) {
+func TestStreakOfAStateWithoutAMark(t *testing.T) {
 	f := newStreakRecord(t, 5)
 	f.endRuns(1, Succeeded)
-	first := f.endRuns(1, Failed)
-	f.endRunsOnOlderPod(13, Failed)
-	f.wantStreak(Streak{Count: 14, Since: first})
+	first := f.endRuns(4, Failed)
+	f.st.streak = streakMark{}
+	f.wantStreak(Streak{Count: 4, Since: first})
 
-	// The success leaves the history, so nothing shows how many failures have followed it.
-	f.endRunsOnOlderPod(1, Succeeded)
-	f.wantStreak(Streak{})
-	f.endRunsOnOlderPod(4, Failed)
-	visible := f.endRunsOnOlderPod(5, Failed)
+	f.endRuns(1, Failed)
+	visible := f.endRuns(5, Failed)
+	f.st.streak = streakMark{}
 	f.wantStreak(Streak{Count: 5, Since: visible, AtLeast: true})
 	f.endRuns(3, Failed)
 	f.wantStreak(Streak{Count: 8, Since: visible, AtLeast: true})
-
-	// The counters give the length, but not the start.
-	f.endRuns(1, Succeeded)
-	f.endRunsOnOlderPod(9, Failed)
-	visible = f.endRunsOnOlderPod(5, Failed)
-	f.wantStreak(Streak{Count: 14, Since: visible, AtLeast: true})
-
-	// A current pod takes over while the history still shows the success.
-	f.endRunsOnOlderPod(1, Succeeded)
-	first = f.endRunsOnOlderPod(4, Failed)
-	f.endRuns(10, Failed)
-	f.wantStreak(Streak{Count: 14, Since: first})
 }
 
 func TestStreakAfterALostRunIsCorrected(t *testing.T) {

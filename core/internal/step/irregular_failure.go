@@ -62,7 +62,7 @@ func (r *Run) hashOfValues() uint64 {
 
 // CurrentIrregularFailure returns the failure that has been neither repaired nor dismissed, or nil.
 func (state *State) CurrentIrregularFailure() *IrregularFailure {
-	recreated := state.Counts.failures() == 0 // by an older pod, which keeps the field
+	recreated := state.Counts.failures() == 0 // a stored failure can belong to a deleted job with the same ID
 	failure := state.IrregularFailure
 	if recreated || state.Mode == ModeDeleted || failure == nil || len(failure.Requests) == 0 {
 		return nil

@@ -8,8 +8,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 )
 
-// A join is stored in two fields. "jn" holds the newest waiting successes in full, and is the only
-// one that version 0.4.0 reads. "ja" holds the others in a few bytes each.
+// A join is stored in two fields. "jn" holds the newest waiting successes in full, and "ja" holds the
+// others in a few bytes each.
 
 // maxDetailedSuccesses is the maximum length of "jn".
 const maxDetailedSuccesses = 64

@@ -10,9 +10,6 @@ import (
 
 // LastSuccess returns when the job's regular work last succeeded, or 0 if that is unknown.
 func (state *State) LastSuccess() clock.Micros {
-	if state.Counts.Succeeded == 0 {
-		return 0 // an older pod may have re-created the job and kept its extension
-	}
 	return max(state.OldSuccess, state.newestSuccess(state.Recent))
 }
 
@@ -81,13 +78,13 @@ func (s *stepper) succeededOnAllPods(fire clock.Micros) bool {
 // LastSuccessFire returns the value of core.Run.LastSuccess.
 func (state *State) LastSuccessFire(spec *jobdef.Spec) clock.Micros {
 	if state.Counts.Succeeded == 0 {
-		return 0 // an older pod may have re-created the job and kept the field
+		return 0 // a stored SuccessFire can belong to a deleted job with the same ID
 	}
 	if spec.EveryPod != "" {
 		return state.SuccessFire
 	}
 
-	// Older pods do not update SuccessFire, so the recent outcomes may contain a later success. A
+	// A stored state can lack SuccessFire, so the recent outcomes may contain a later success. A
 	// run from before the last edit is ignored, because it may belong to a deleted job.
 	for i := len(state.Recent) - 1; i >= 0; i-- {
 		o := &state.Recent[i]
@@ -121,13 +118,6 @@ func (state *State) SuccessTimer(spec *jobdef.Spec) clock.Micros {
 		return 0
 	}
 	start := max(state.LastSuccess(), state.LastSuccessFire(spec), state.Since)
-
-	// Versions up to 0.4.0 set Since only for a pause.
-	for _, entry := range state.Audit {
-		if entry.Action == actionResumed {
-			start = max(start, entry.At)
-		}
-	}
 	start = cmp.Or(start, clock.Micros(spec.Rev)) //nolint:gosec // revision numbers are timestamps
 	return max(start, clock.FromTime(spec.NotBefore))
 }

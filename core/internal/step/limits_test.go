@@ -139,7 +139,7 @@ func TestSkipWithoutStoredRangesCanBeUndone(t *testing.T) {
 	f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Every(time.Hour)}, 1)
 	next := f.st.Cursor
 	f.step(Event{Type: EventSkip, Until: scriptDay + clock.Day})
-	f.st.Skips = nil // version 0.2.0 stores no skip ranges
+	f.st.Skips = nil // a stored state can lack the skip ranges
 	if f.step(Event{Type: EventUnskip}); f.st.Cursor != next || f.st.Counts.Fires != 0 {
 		t.Errorf("the cursor is %s, and the counts are %+v", clockText(f.st.Cursor), f.st.Counts)
 	}

@@ -39,7 +39,7 @@ type Outcome struct {
 	Attempts []Attempt
 
 	// An unsuccessful outcome of a task names its queue and group, because its incident outlives the task.
-	// Version 0.4.0 and earlier leave them empty.
+	// A stored incident can lack them.
 	Queue, Group string
 }
 

@@ -11,7 +11,7 @@ import (
 // A Place orders one trigger of a task in its group's lane (R50). A task without a place is ordered by
 // its fire time and then by its revision.
 type Place struct {
-	Fire clock.Micros // identifies the trigger, because older versions keep the place when they replace it
+	Fire clock.Micros // identifies the trigger; the place is void for any other
 	Rank clock.Micros // orders the tasks of one millisecond
 	Kind placeKind
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/schedule"
 )
 
-// Version 0.4.0 preserves the place when it reschedules or retries a task.
+// A stored task can have the place of a trigger that a reschedule or a retry has replaced.
 func TestPlaceOfAReplacedTriggerIsIgnored(t *testing.T) {
 	const fire = scriptDay + clock.Minute
 	for scheduled, state := range map[clock.Micros]State{

@@ -184,7 +184,7 @@ type BackfillRange struct {
 	// then, the field is empty.
 	Schedule string `json:"s,omitempty"`
 
-	From clock.Micros `json:"from,omitempty"` // start of the whole range; 0 if an older version stored it
+	From clock.Micros `json:"from,omitempty"` // start of the whole range; 0 if unknown
 }
 
 // A RecentOutcome is the summary of an outcome that is stored in the state. Any details are stored
@@ -352,8 +352,8 @@ type outboxEntry struct {
 	Corrects OutcomeKind  `json:"w,omitempty"` // the outcome that Kind corrects; its downstream jobs were already triggered
 	Depth    int          `json:"d"`           // the run's origin.depth plus one
 	Entry    int          `json:"e,omitempty"` // the run's origin.entry
-	AllPods  bool         `json:"p,omitempty"` // the run completes a success of an every_pod job on all pods; older pods never set this
-	Backfill bool         `json:"b,omitempty"` // see Run.FromBackfill; older pods never set this
+	AllPods  bool         `json:"p,omitempty"` // the run completes a success of an every_pod job on all pods
+	Backfill bool         `json:"b,omitempty"` // see Run.FromBackfill
 	To       []string     `json:"-"`           // the remaining downstream jobs; stored in the extension
 }
 

@@ -23,7 +23,7 @@ type Transit struct {
 	Hold clock.Micros `json:"hold,omitempty"` // no run starts before this time, so that the job can be sealed
 
 	// SkippedUntil is the time up to which a restore has skipped fire times, so that a resumed restore can
-	// list them. Pods up to version 0.4.0 drop it.
+	// list them.
 	SkippedUntil clock.Micros `json:"skip,omitempty"`
 
 	// The migration has delayed the fire times that were due in this range. They are not misfires.

@@ -62,7 +62,7 @@ func (state *State) isSuperseded(spec *jobdef.Spec, run *Run) bool {
 
 // failedFor returns the latest time for which a run of the streak has failed.
 func (state *State) failedFor(streak Streak) clock.Micros {
-	if scheduled := streak.Since%clock.Millisecond == 0; scheduled { // older pods do not set WorkTime
+	if scheduled := streak.Since%clock.Millisecond == 0; scheduled { // a stored state can lack WorkTime
 		return max(state.WorkTime, streak.Since)
 	}
 	return state.WorkTime

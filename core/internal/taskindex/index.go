@@ -92,8 +92,8 @@ func (x *Index) readRanges(ctx context.Context, queries []storetype.DueQuery, li
 	return all, nil
 }
 
-// describe returns one Task for each record. A task that an older release has marked as failed does
-// not show its queue. Such a task gets the queue of the first one with its handler, so that the cost
+// describe returns one Task for each record. The stored state of a failed task may not
+// show its queue. Such a task gets the queue of the first one with its handler, so that the cost
 // does not depend on the size of the payloads.
 func (x *Index) describe(ctx context.Context, recs []storetype.Record) ([]Task, error) {
 	tasks := make([]Task, len(recs))

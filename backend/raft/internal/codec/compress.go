@@ -29,7 +29,7 @@ func CompressBatch(known Position, ops []core.Op) []byte {
 	out := bufferPool.Get().(*[]byte) //nolint:forcetypeassert // the pool holds only this type
 	defer bufferPool.Put(out)
 	// s2 needs a worst-case buffer, about six times the result.
-	*out = s2.Encode((*out)[:cap(*out)], *buf) //nolint:staticcheck // S2 is part of the log format, which older members must read
+	*out = s2.Encode((*out)[:cap(*out)], *buf) //nolint:staticcheck // S2 is part of the log format
 	return bytes.Clone(*out)
 }
 

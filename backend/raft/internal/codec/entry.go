@@ -36,7 +36,7 @@ const (
 	KindBatch     Kind = 2 // applies a batch of operations
 	KindAdopt     Kind = 3 // starts a new epoch that clients of earlier epochs may switch to
 	KindVerify    Kind = 4 // makes every member hash its state; the body is empty
-	KindRewrite   Kind = 5 // replaces the data of incidents; the body is a history page; unknown up to version 0.4.0
+	KindRewrite   Kind = 5 // replaces the data of incidents; the body is a history page
 
 	LastKind = KindRewrite
 )

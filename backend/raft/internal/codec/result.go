@@ -25,8 +25,7 @@ const (
 )
 
 // AppendApplyResult appends the encoding of a to b. Versions are delta-encoded, and usually differ
-// by 1. Follow and Overfull share one flag, because clients up to version 0.4.0 reject additional
-// bytes, but ignore the flag in a result without an error.
+// by 1. Follow and Overfull share one flag, which means Overfull in a result without an error.
 func AppendApplyResult(b []byte, a *ApplyResult) []byte {
 	b = pack.AppendInt(pack.AppendBool(b, a.Follow || a.Overfull), a.Now)
 	b = appendPosition(b, a.Position)
@@ -89,8 +88,8 @@ const (
 	errCodeOther // followed by the text
 )
 
-// fullPrefix marks the text of a [core.ErrFull], and is part of the wire format. That error cannot
-// have its own code, because clients up to version 0.4.0 cannot decode a result with an unknown code.
+// fullPrefix marks the text of a [core.ErrFull], and is part of the wire format. That error has no
+// code of its own.
 const fullPrefix = "store full: "
 
 // appendError encodes an error. Errors that callers test with errors.Is are encoded by code,

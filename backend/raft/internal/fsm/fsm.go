@@ -173,7 +173,7 @@ func (m *FSM) applyRewrite(index uint64, clock int64, body []byte) (*codec.Apply
 }
 
 // TakeSnapshotRequest reports whether a KindRewrite entry was applied since the previous call. A snapshot
-// then saves an older version from replaying that entry after a downgrade.
+// is then due, because the latest one still has the replaced data.
 func (m *FSM) TakeSnapshotRequest() bool { return m.rewritten.Swap(false) }
 
 // AppliedIndex returns the index of the latest applied entry, or 0 if there is none. It includes

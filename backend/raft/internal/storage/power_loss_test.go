@@ -114,7 +114,7 @@ func TestPowerLossDuringSnapshotInstall(t *testing.T) {
 	}
 }
 
-// Version 0.3.0 keeps stale entries before an installed snapshot, and appends valid entries after it.
+// A stored log can have stale entries before an installed snapshot, and valid entries after it.
 func TestOpenDiscardsEntriesBeforeGap(t *testing.T) {
 	d := openPowered(t, ".")
 	after := d.crashAfter(func() error {

@@ -173,7 +173,7 @@ func (d *Disk) checkLog(snapshot uint64) (last uint64, err error) {
 			if i > snapshot {
 				return 0, fmt.Errorf("%w: log entry %d is missing", errDBCorrupt, i)
 			}
-			// Version 0.3.0 and earlier leave a gap before a snapshot that they install from the leader.
+			// A stored log can have a gap before a snapshot that was installed from the leader.
 			i = d.logSize.nextStored(i) - 1
 			continue
 		}

@@ -21,7 +21,7 @@ func (t *Transport) skipCompacted(request *hraft.AppendEntriesRequest) {
 		return
 	}
 	count := uint64(len(request.Entries))
-	request.LeaderCommitIndex = min(request.LeaderCommitIndex, previous+count) // as sendMessage does, for older leaders
+	request.LeaderCommitIndex = min(request.LeaderCommitIndex, previous+count) // as sendMessage does
 	request.Entries = request.Entries[min(applied-previous, count):]
 	request.PrevLogEntry, request.PrevLogTerm = 0, 0
 }

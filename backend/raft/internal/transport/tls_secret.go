@@ -85,8 +85,8 @@ func (k keyring) peerKey(cs *tls.ConnectionState) (*secretKey, error) {
 	return nil, errWrongSecret
 }
 
-// serverConfig presents a key that the client has asked for. Clients up to version 0.4.0 ask for
-// none, and get the first.
+// serverConfig presents a key that the client has asked for. If it has none of those keys, it
+// presents its first, so that the client can report a wrong secret.
 func (k keyring) serverConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAnyClientCert,

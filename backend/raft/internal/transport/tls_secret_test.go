@@ -9,8 +9,8 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// releasedSecurity behaves as version 0.4.0 does: it always presents one key, and ignores ALPN.
-func releasedSecurity(presented, trusted *secretKey) Security {
+// fixedSecurity always presents one key, and ignores ALPN.
+func fixedSecurity(presented, trusted *secretKey) Security {
 	c := &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{presented.certificate}, ClientAuth: tls.RequireAnyClientCert,
 		InsecureSkipVerify: true,
@@ -25,7 +25,7 @@ func TestSidesNeedACommonSecret(t *testing.T) {
 	b, c := both.keys[0], both.keys[1]
 	sides := map[string]Security{
 		"A": keyring{a}.security(), "B": keyring{b}.security(), "C": keyring{c}.security(),
-		"AB": keyring{a, b}.security(), "BC": both, "CB": keyring{c, b}.security(), "A in 0.4.0": releasedSecurity(a, a),
+		"AB": keyring{a, b}.security(), "BC": both, "CB": keyring{c, b}.security(),
 	}
 	for serverHas, server := range sides {
 		m, addr := startMux(t, server, discardLogger())
@@ -43,7 +43,7 @@ func TestSidesNeedACommonSecret(t *testing.T) {
 
 	m, addr := startMux(t, both, discardLogger())
 	serveOK(t, m)
-	stranger := releasedSecurity(a, c)
+	stranger := fixedSecurity(a, c)
 	stranger.client.NextProtos = []string{c.name}
 	if getOK(t, stranger, addr) == nil {
 		t.Error("the server accepted a client that named a key without having it")

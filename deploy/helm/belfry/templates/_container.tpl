@@ -65,7 +65,6 @@ volumeMounts:
 - --drain={{ int .Values.drainSeconds }}s
 {{- end }}
 {{- if include "belfry.jobsConfigMap" . }}
-- --leader
 - --jobs-file=/etc/belfry/jobs/{{ .Values.jobs.key }}
 - --reload
 {{- if .Values.jobs.prune }}

@@ -82,7 +82,6 @@
 {{- $remedies := dict
   "backend" "set backend.type and backend.url"
   "drain" "set drainSeconds"
-  "leader" "set jobs.content or jobs.existingConfigMap"
   "jobs-file" "set jobs.content or jobs.existingConfigMap"
   "reload" "set jobs.content or jobs.existingConfigMap"
   "prune" "set jobs.prune"

@@ -52,7 +52,6 @@ spec:
             - --http
             - 0.0.0.0:8080
             - --drain=120s
-            - --leader
             - --jobs-file=/etc/belfry/jobs/jobs.yaml
             - --reload
             - --prune

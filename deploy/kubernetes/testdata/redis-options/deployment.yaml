@@ -37,7 +37,6 @@ spec:
             - --http
             - 0.0.0.0:8080
             - --drain=0s
-            - --leader
             - --jobs-file=/etc/belfry/jobs/team.yaml
             - --reload
             - "--http-require-token"
