@@ -18,6 +18,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -282,7 +283,7 @@ func TestFinderNamesTheHost(t *testing.T) {
 type slowStore struct{ core.Store }
 
 func (s slowStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	sleep(ctx, time.Second)
+	ctxtime.Sleep(ctx, time.Second)
 	return s.Store.Get(ctx, q)
 }
 

@@ -7,6 +7,8 @@ import (
 	"path"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -53,7 +55,7 @@ func (r *backpressure) reserve(ctx context.Context, size int64) {
 		if news && used > r.limits.maxSize {
 			signal(r.reportNow)
 		}
-		sleep(ctx, roomPoll)
+		ctxtime.Sleep(ctx, roomPoll)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -184,7 +185,7 @@ func (f *fixture) runAndForgetArchive(t *testing.T) time.Time {
 	t.Helper()
 	start := time.Now()
 	f.run(t, "quiet")
-	sleep(t.Context(), time.Minute)
+	ctxtime.Sleep(t.Context(), time.Minute)
 	f.stop()
 	check(t, Forget(t.Context(), f.store, f.url, ""))
 	return start

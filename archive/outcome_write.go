@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -114,8 +115,8 @@ func (w *Writer) uploadOutcomes(ctx context.Context, last <-chan struct{}) {
 		case <-w.outcomes.flushNow:
 		case <-time.After(flushInterval):
 		}
-		for wait := time.Second; w.flushOutcomes(ctx) != nil; wait = min(2*wait, maxBackoff) {
-			if !sleep(ctx, wait) {
+		for attempt := 0; w.flushOutcomes(ctx) != nil; attempt++ {
+			if !ctxtime.Sleep(ctx, ctxtime.Delay(time.Second, maxBackoff, attempt)) {
 				return
 			}
 		}
@@ -195,7 +196,7 @@ func (w *Writer) copyIncidents(ctx context.Context, s *core.Scheduler) {
 		since = now.Add(-overlap)
 		maps.DeleteFunc(seen, func(_ string, ended time.Time) bool { return ended.Before(since) })
 	}
-	for sleep(ctx, copyInterval) {
+	for ctxtime.Sleep(ctx, copyInterval) {
 		poll(ctx, time.Minute)
 	}
 	poll(context.WithoutCancel(ctx), time.Second)

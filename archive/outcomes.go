@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 const (
@@ -30,8 +31,8 @@ func belongsTo(trigger, job string) bool {
 
 func recordOf(o *core.Outcome) (record, error) {
 	short := *o
-	if cut := len(o.Output) - outcomeOutput; cut > 0 {
-		short.Output, short.Wrote = strings.ToValidUTF8(o.Output[cut:], ""), max(o.Wrote, int64(len(o.Output)))
+	if len(o.Output) > outcomeOutput {
+		short.Output, short.Wrote = cliptext.Tail(o.Output, outcomeOutput), max(o.Wrote, int64(len(o.Output)))
 	}
 	data, err := json.Marshal(&short)
 	return record{Entry{ID: o.Trigger.String(), Time: o.Ended, Data: data}, shardOf(originOf(o.Job))}, err

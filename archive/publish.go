@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // lastPublishTimeout limits how long a closing Writer tries to publish the archive.
@@ -38,7 +39,7 @@ func (w *Writer) keepPublished(ctx, polling context.Context, s *core.Scheduler, 
 		return w.publish(ctx, store, marker)
 	}
 	failures := 0
-	for wait := time.Duration(0); sleep(polling, wait); {
+	for wait := time.Duration(0); ctxtime.Sleep(polling, wait); {
 		err := attempt(polling, time.Minute)
 		if err == nil {
 			w.published = true

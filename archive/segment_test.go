@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -42,9 +43,9 @@ func (f *fixture) count(t *testing.T, folder string) int {
 func (f *fixture) restartAfter(t *testing.T, wait time.Duration) *fixture {
 	t.Helper()
 	f.stop()
-	sleep(t.Context(), wait)
+	ctxtime.Sleep(t.Context(), wait)
 	restarted := f.withPod(t, "restarted", WriterOptions{})
-	sleep(t.Context(), 2*reportInterval)
+	ctxtime.Sleep(t.Context(), 2*reportInterval)
 	return restarted
 }
 

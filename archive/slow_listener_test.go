@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -19,7 +20,7 @@ func TestSlowListenerLeavesANote(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			f := startPod(t, WriterOptions{})
 			w := NewWriter(f.Archive, &WriterOptions{SpoolDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
-			opts := core.Options{Name: "slow", Drain: -1, Logger: w.opts.Logger, OnEvent: func(core.Event) { sleep(t.Context(), takes) }}
+			opts := core.Options{Name: "slow", Drain: -1, Logger: w.opts.Logger, OnEvent: func(core.Event) { ctxtime.Sleep(t.Context(), takes) }}
 			w.Attach(&opts)
 			s := must(core.New(f.store, &opts))
 			s.Handle("work", func(context.Context, core.Run) error { return nil })

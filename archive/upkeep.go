@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -43,7 +44,7 @@ func (u *upkeep) run(ctx context.Context) {
 			wait = maxBackoff
 			u.w.backpressure.reportFailed()
 			u.startUnsharedTurn(ctx)
-			sleep(ctx, time.Second) // uploads keep asking for a report
+			ctxtime.Sleep(ctx, time.Second) // uploads keep asking for a report
 		}
 		var done <-chan struct{}
 		if u.running != nil {

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -184,16 +186,14 @@ func (w *Writer) uploadChunks(ctx context.Context) {
 
 // upload stores an object, and retries until ctx ends.
 func (w *Writer) upload(ctx context.Context, o *newObject) error {
-	for wait := time.Second; ; wait = min(2*wait, maxBackoff) {
-		err := w.put(ctx, *o)
-		if err == nil {
+	var err error
+	for range ctxtime.Backoff(ctx, time.Second, maxBackoff) {
+		if err = w.put(ctx, *o); err == nil {
 			return nil
 		}
 		o.data = bytes.Clone(o.data) // the HTTP transport may still hold the old buffer, which must not be reused
-		if !sleep(ctx, wait) {
-			return err
-		}
 	}
+	return err
 }
 
 // encode compresses an upload, and may use buf for the result. Only a few calls run at once, because

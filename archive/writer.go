@@ -199,16 +199,6 @@ func signal(c chan struct{}) {
 	}
 }
 
-// sleep waits for d, and reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // put stores an object, after it has waited for room in the archive.
 func (w *Writer) put(ctx context.Context, o newObject) error {
 	size := w.archive.footprint(int64(len(o.data)))

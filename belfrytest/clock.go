@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/lanewait"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -62,7 +63,7 @@ func (c *Cluster) step(end time.Time) {
 	if idle {
 		wake = written
 	}
-	sleep(c.t.Context(), min(valid, time.Until(end)), wake)
+	ctxtime.SleepOrWake(c.t.Context(), min(valid, time.Until(end)), wake)
 	if err := c.unservedJob(); err != nil {
 		c.t.Fatal(err)
 	}
@@ -78,7 +79,7 @@ func (c *Cluster) pause(ctx context.Context, interval, waited time.Duration, wri
 	select {
 	case c.control <- struct{}{}:
 	default: // the caller may be a handler for which stopPods waits, so it must not block
-		sleep(ctx, interval, nil)
+		ctxtime.Sleep(ctx, interval)
 		return ctx.Err()
 	}
 	valid, idle, err := c.adjustPodsAndUnlock(longestWait)
@@ -86,9 +87,9 @@ func (c *Cluster) pause(ctx context.Context, interval, waited time.Duration, wri
 	case err != nil:
 		return err
 	case idle:
-		sleep(ctx, min(valid, longestWait-waited), written)
+		ctxtime.SleepOrWake(ctx, min(valid, longestWait-waited), written)
 	default:
-		sleep(ctx, interval, nil)
+		ctxtime.Sleep(ctx, interval)
 	}
 	return cmp.Or(ctx.Err(), c.unservedJob())
 }
@@ -131,17 +132,6 @@ func (c *Cluster) adjustPodsAndUnlock(left time.Duration) (valid time.Duration, 
 		return 0, false, err
 	}
 	return valid, false, c.startPods()
-}
-
-// sleep waits for d, or until ctx is done or wake is closed.
-func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-wake:
-	case <-ctx.Done():
-	}
 }
 
 // Scheduled returns the triggers that will become due within the given duration. The result is

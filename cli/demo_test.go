@@ -13,8 +13,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/backend/memory"
-	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 )
@@ -32,8 +32,8 @@ func (s stallingStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, 
 	if !writesJob || s.stalled.Swap(true) {
 		return s.Store.Apply(ctx, ops)
 	}
-	cmdutil.Sleep(ctx, s.before)
-	defer cmdutil.Sleep(ctx, s.after)
+	ctxtime.Sleep(ctx, s.before)
+	defer ctxtime.Sleep(ctx, s.after)
 	return s.Store.Apply(ctx, ops)
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // An Act is an entry in a job's audit log. The entry records an operation on the job and the name
@@ -27,7 +27,7 @@ const maxActor = 100 // bytes
 // under the actor's name. Changes made without an actor are not recorded. [JobStatus.Acts]
 // holds the eight most recent entries, and [Scheduler.Audit] returns the full log.
 func WithActor(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, actorKey{}, format.FirstBytes(strings.Join(strings.Fields(name), " "), maxActor))
+	return context.WithValue(ctx, actorKey{}, cliptext.Head(strings.Join(strings.Fields(name), " "), maxActor))
 }
 
 // ActorOf returns the name that [WithActor] has added to ctx, or "".

@@ -6,7 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // An ArchiveStatus reports whether a pod can use its archive. Package archive provides it.
@@ -52,12 +52,12 @@ func (s *Scheduler) describeArchive() *fleet.Archive {
 	}
 	status := (*report)()
 	return &fleet.Archive{
-		Location:    format.FirstBytes(status.Location, maxArchiveText),
-		Writer:      format.FirstBytes(status.Writer, maxArchiveText),
-		Error:       format.FirstBytes(status.Error, maxArchiveText),
+		Location:    cliptext.Head(status.Location, maxArchiveText),
+		Writer:      cliptext.Head(status.Writer, maxArchiveText),
+		Error:       cliptext.Head(status.Error, maxArchiveText),
 		Untested:    status.Untested,
 		Since:       clock.FromTime(status.Since),
-		ExpiryError: format.FirstBytes(status.ExpiryError, maxArchiveText),
+		ExpiryError: cliptext.Head(status.ExpiryError, maxArchiveText),
 		LastDrop:    clock.FromTime(status.LastDrop),
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // maxAuditDetail limits the bytes of [AuditEntry.Detail]. The entry fits in a record even if JSON
@@ -21,7 +22,7 @@ func limitDetail(detail string) string {
 	if len(detail) <= maxAuditDetail {
 		return detail
 	}
-	return format.FirstBytes(detail, maxAuditDetail-len(mark)) + mark
+	return cliptext.Head(detail, maxAuditDetail-len(mark)) + mark
 }
 
 // auditDetail describes in JSON who has which access through the token, and until when.

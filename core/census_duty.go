@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -149,7 +150,7 @@ func (t *censusTaker) round(ctx context.Context) error {
 			return err
 		}
 	}
-	clock.Sleep(ctx, censusRound-(t.host.scheduler.clock.Now().Mono-began))
+	ctxtime.Sleep(ctx, censusRound-(t.host.scheduler.clock.Now().Mono-began))
 	return ctx.Err()
 }
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // MaxCheckpoint is the maximum size of a checkpoint in bytes. See [Run.SaveCheckpoint].
@@ -52,7 +52,7 @@ func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
 	if errors.Is(err, ErrFenced) && req.state.Token < r.Token {
 		// The record is older than the claim. A read can miss a claim that another pod wrote for
 		// this pod, as it does for an every_pod job.
-		clock.Sleep(ctx, maxStaleness)
+		ctxtime.Sleep(ctx, maxStaleness)
 		return r.scheduler.request(ctx, &again)
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // An Event describes something that a [Scheduler] did or observed. Fields that do not apply to the
@@ -228,7 +229,7 @@ func (e *Event) output() string {
 	if ended && e.Outcome.Kind != Succeeded {
 		text = e.Outcome.Output
 	}
-	return format.LastBytes(strings.TrimSpace(text), most)
+	return cliptext.Tail(strings.TrimSpace(text), most)
 }
 
 // errorText returns the error for the log. It prefers the stored text, whose length is limited.

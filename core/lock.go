@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A Lock is a named distributed lock held by this pod. Its methods are safe for concurrent use.
@@ -49,7 +50,7 @@ var errNotRunning = errors.New("the scheduler is not running")
 // The name can be at most 200 characters long. It may contain ASCII letters, digits, ".", "_", "/",
 // ":", "@" and "-". Lock returns [ErrInvalid] if the name is invalid.
 func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
-	for range clock.Backoff(ctx, lockPoll, lockPoll) {
+	for range ctxtime.Backoff(ctx, lockPoll, lockPoll) {
 		l, err := s.TryLock(ctx, name)
 		if !errors.Is(err, ErrLocked) {
 			return l, err
@@ -88,7 +89,7 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 // lock, take asks the migration for it and waits briefly.
 func (l *Lock) take(ctx context.Context, p *pod.Pod) error {
 	deadline := l.scheduler.clock.Now().Mono + lockHandoverWait
-	for range clock.Backoff(ctx, lockHandoverPoll, lockHandoverPoll) {
+	for range ctxtime.Backoff(ctx, lockHandoverPoll, lockHandoverPoll) {
 		elsewhere := false
 		err := l.update(ctx, func(lock *records.Lock, rec *Record, move *meta.Move) (*Op, error) {
 			now := l.scheduler.clock.Now()

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // Maintenance lists the holds, cordons and overrides that are in effect.
@@ -184,7 +184,7 @@ func (s *Scheduler) Cordon(ctx context.Context, pod, reason string) error {
 	if err != nil {
 		return err
 	}
-	reason = format.FirstBytes(reason, validate.MaxReason)
+	reason = cliptext.Head(reason, validate.MaxReason)
 	return s.changeMaintenance(ctx, AuditPod, pod, "cordoned", reason, func(m *records.Maintenance, now clock.Micros) error {
 		if !slices.ContainsFunc(pods, func(p Pod) bool { return p.Name == pod }) {
 			return fmt.Errorf("pod %q %w; belfry pods lists the names", pod, ErrNotFound)

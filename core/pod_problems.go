@@ -1,6 +1,6 @@
 package core
 
-import "github.com/belfry-io/belfry/core/internal/format"
+import "github.com/belfry-io/belfry/internal/base/cliptext"
 
 // Limits on the problems that a pod publishes, because a heartbeat is small.
 const (
@@ -24,7 +24,7 @@ func (s *Scheduler) describeProblems() []string {
 	all := (*report)()
 	var texts []string
 	for _, text := range all[:min(len(all), maxProblems)] {
-		texts = append(texts, format.FirstBytes(text, maxProblemText))
+		texts = append(texts, cliptext.Head(text, maxProblemText))
 	}
 	return texts
 }

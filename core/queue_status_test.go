@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // enqueueBatch enqueues n tasks in one batch. The handler defaults to "work".
@@ -71,17 +71,17 @@ func fillStates(c *clustertest.Cluster, n int) map[core.TaskState]int {
 	enqueueBatch(c, 7, same(core.Task{Labels: fails, AtMostOnce: true}))
 	enqueueBatch(c, n, same(core.Task{Queue: "mail", Labels: fails, Retry: core.Retry{Delay: 5 * time.Minute}}))
 	enqueueBatch(c, n, same(core.Task{Queue: "mail", Labels: fails, Retry: core.Retry{Delay: time.Hour}}))
-	clock.Sleep(c.T.Context(), 30*time.Second)
+	ctxtime.Sleep(c.T.Context(), 30*time.Second)
 	enqueueBatch(c, 1, same(core.Task{Queue: "mail", Group: "hooks", Ordered: true}))
-	clock.Sleep(c.T.Context(), time.Second)
+	ctxtime.Sleep(c.T.Context(), time.Second)
 	enqueueBatch(c, n, same(core.Task{Queue: "mail", Group: "hooks", Ordered: true}))
 	enqueueBatch(c, 3*n+2, same(core.Task{Queue: "mail"}))
-	clock.Sleep(c.T.Context(), time.Second)
+	ctxtime.Sleep(c.T.Context(), time.Second)
 	enqueueBatch(c, n, same(core.Task{Queue: "mail", Handler: "renamed"}))
 	enqueueBatch(c, n, same(core.Task{Queue: "mail", Group: "tenant", GroupLimit: 2}))
 	enqueueBatch(c, 2*n, same(core.Task{Queue: "mail", At: time.Now().Add(5 * time.Minute)}))
 	enqueueBatch(c, n, same(core.Task{Queue: "mail", At: time.Now().Add(5 * time.Hour)}))
-	clock.Sleep(c.T.Context(), 20*time.Second)
+	ctxtime.Sleep(c.T.Context(), 20*time.Second)
 	return map[core.TaskState]int{
 		core.TaskReady: 4 * n, core.TaskWaiting: 2 * n, core.TaskRunning: 3,
 		core.TaskScheduled: 3 * n, core.TaskRetrying: 2 * n, core.TaskFailed: n,

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/liveoutput"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // request applies req to the job's record and retries until the result is definite. A write whose
@@ -35,7 +35,7 @@ func (s *Scheduler) request(ctx context.Context, req *request) error {
 		}
 	}
 
-	for range clock.Backoff(ctx, time.Millisecond, time.Second) {
+	for range ctxtime.Backoff(ctx, time.Millisecond, time.Second) {
 		if err := s.attempt(ctx, req, stripes); err != nil {
 			return req.interrupted(err)
 		}
@@ -90,7 +90,7 @@ func (s *Scheduler) attempt(ctx context.Context, req *request, stripes int) erro
 		return req.wrap(errUnconfirmed)
 	}
 	if wait := req.yieldTime(s.clock.StoreTime(), s.clock.Now().Mono-sent); wait > 0 {
-		clock.Sleep(ctx, wait)
+		ctxtime.Sleep(ctx, wait)
 		return nil
 	}
 

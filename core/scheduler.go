@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/shutdown"
 )
 
@@ -199,7 +200,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 
 // waitForStore waits until the store responds, and returns its number of stripes.
 func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
-	for range clock.Backoff(ctx, time.Second, time.Second) {
+	for range ctxtime.Backoff(ctx, time.Second, time.Second) {
 		n, err := s.client.Initialize(ctx)
 		switch {
 		case err == nil:

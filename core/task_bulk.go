@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // A TaskAction is what [Scheduler.ChangeTasks] does to each task.
@@ -181,15 +182,15 @@ func (b *bulkChange) audit(ctx context.Context) error {
 		filter = append(filter, "handler "+b.Handler)
 	}
 	if b.IDPrefix != "" {
-		filter = append(filter, "ID prefix "+format.FirstBytes(b.IDPrefix, validate.MaxName))
+		filter = append(filter, "ID prefix "+cliptext.Head(b.IDPrefix, validate.MaxName))
 	}
 	if b.Group != "" {
-		filter = append(filter, "group "+format.FirstBytes(b.Group, validate.MaxName))
+		filter = append(filter, "group "+cliptext.Head(b.Group, validate.MaxName))
 	}
 	if b.State != 0 {
 		filter = append(filter, "state "+b.State.String())
 	}
-	return b.scheduler.auditOther(ctx, AuditTasks, format.FirstBytes(b.Queue, validate.MaxName), did, strings.Join(filter, ", "))
+	return b.scheduler.auditOther(ctx, AuditTasks, cliptext.Head(b.Queue, validate.MaxName), did, strings.Join(filter, ", "))
 }
 
 // selects reports whether the filter and the action apply to a task in the given state.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // failWithAddress puts the task's label "to" into its error and its output.
@@ -30,7 +30,7 @@ func failMails(c *clustertest.Cluster, tenant string) {
 		task.Retry = core.Retry{Max: 1, Delay: delay}
 		c.Enqueue(task)
 	}
-	clock.Sleep(c.T.Context(), 30*time.Second)
+	ctxtime.Sleep(c.T.Context(), 30*time.Second)
 	c.Must(c.Client().Delete(c.T.Context(), "work~"+tenant+"/deleted"))
 }
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/readcount"
 )
 
@@ -141,7 +141,7 @@ func (s backwardStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, 
 		var one core.Applied
 		one, err = s.Store.Apply(ctx, ops[i:i+1])
 		copy(all.Results[i:], one.Results)
-		clock.Sleep(ctx, 10*time.Millisecond)
+		ctxtime.Sleep(ctx, 10*time.Millisecond)
 	}
 	return all, err
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // changeAll repeats a change until it is complete, and returns the number of changed tasks.
@@ -225,7 +225,7 @@ func TestHeavy_BulkCancelLetsNoOrderedTaskPassAnother(t *testing.T) {
 }
 
 func actsAsLabelledSlowly(ctx context.Context, run core.Run) error {
-	clock.Sleep(ctx, 20*time.Millisecond)
+	ctxtime.Sleep(ctx, 20*time.Millisecond)
 	return actsAsLabelled(ctx, run)
 }
 

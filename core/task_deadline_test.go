@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // expectFailures checks that exactly the given tasks have failed, all with the same outcome.
@@ -108,7 +108,7 @@ func TestDeadlineEndsAttempts(t *testing.T) {
 func TestWaitTaskReturnsEveryKindOfOutcome(t *testing.T) {
 	t.Parallel()
 	failsOnRequest := func(ctx context.Context, run core.Run) error {
-		clock.Sleep(ctx, 3*time.Second)
+		ctxtime.Sleep(ctx, 3*time.Second)
 		if strings.HasSuffix(run.Job, "fails") {
 			return core.Permanent(errors.New("no such user"))
 		}

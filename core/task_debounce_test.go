@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
@@ -68,7 +68,7 @@ func TestDebounceStopsPostponingAtTheMaximumDelay(t *testing.T) {
 func TestDebounceRunsOnceMoreAfterAnyStart(t *testing.T) {
 	t.Parallel()
 	slow := func(ctx context.Context, _ core.Run) error {
-		clock.Sleep(ctx, 8*time.Second)
+		ctxtime.Sleep(ctx, 8*time.Second)
 		return ctx.Err()
 	}
 	failsFirst := func(_ context.Context, run core.Run) error {
@@ -130,7 +130,7 @@ func TestDebouncedTaskKeepsItsPlaceInABacklog(t *testing.T) {
 
 // delayedStore adds a round trip to the calls that a claim needs.
 func delayedStore(store core.Store) core.Store {
-	travel := func(call *faultstore.Call) { clock.Sleep(call.Ctx, 4*time.Millisecond) }
+	travel := func(call *faultstore.Call) { ctxtime.Sleep(call.Ctx, 4*time.Millisecond) }
 	return faultstore.Wrap(store, faultstore.Rule{Methods: faultstore.Apply | faultstore.Get, Before: travel})
 }
 
@@ -277,7 +277,7 @@ func TestDebouncedCallsForOneIDShareTheirWrites(t *testing.T) {
 
 // roundTripStore adds a round trip of the given length to the calls that a task needs.
 func roundTripStore(store core.Store, roundTrip time.Duration) core.Store {
-	travel := func(call *faultstore.Call) { clock.Sleep(call.Ctx, roundTrip/2) }
+	travel := func(call *faultstore.Call) { ctxtime.Sleep(call.Ctx, roundTrip/2) }
 	return faultstore.Wrap(store, faultstore.Rule{Methods: faultstore.Apply | faultstore.Get | faultstore.Due, Before: travel, After: travel})
 }
 
@@ -294,7 +294,7 @@ func TestHeavy_ConstantRequestsDoNotBlockAGroupAtAnyLatency(t *testing.T) {
 func debounceConstantly(t *testing.T, c *clustertest.Cluster, roundTrip time.Duration) {
 	t.Helper()
 	c.StartWith(roundTripStore(c.Store.Connect(), roundTrip), core.Options{}, nil)
-	clock.Sleep(t.Context(), 5*time.Second)
+	ctxtime.Sleep(t.Context(), 5*time.Second)
 	task := core.Task{Handler: "work", ID: "doc", Group: "g", Debounce: 500 * time.Millisecond, MaxDelay: time.Second}
 	const wantRuns = 20
 	cycle := task.MaxDelay + 25*roundTrip
@@ -313,11 +313,11 @@ func debounceConstantly(t *testing.T, c *clustertest.Cluster, roundTrip time.Dur
 				t.Errorf("a client completed only %d calls", calls)
 			}
 		})
-		clock.Sleep(t.Context(), roundTrip*3/4)
+		ctxtime.Sleep(t.Context(), roundTrip*3/4)
 	}
-	clock.Sleep(t.Context(), 3*cycle)
+	ctxtime.Sleep(t.Context(), 3*cycle)
 	other := c.Enqueue(core.Task{Group: "g"})
-	clock.Sleep(t.Context(), 2*cycle)
+	ctxtime.Sleep(t.Context(), 2*cycle)
 	if len(c.Ran(other.Job)) != 1 {
 		t.Errorf("another task of the group has not run")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A ticketStore shifts the time that its client sees, and counts the writes of the ticket record.
@@ -71,7 +72,7 @@ func enqueueSkewed(c *clustertest.Cluster, ids string, task core.Task) {
 // expectLetters waits ten seconds, and checks the one-letter IDs of the tasks that have started.
 func expectLetters(c *clustertest.Cluster, want string) {
 	c.T.Helper()
-	clock.Sleep(c.T.Context(), 10*time.Second)
+	ctxtime.Sleep(c.T.Context(), 10*time.Second)
 	var got strings.Builder
 	for _, run := range c.Ran("") {
 		got.WriteString(strings.TrimPrefix(run.Job, "work~"))
@@ -294,7 +295,7 @@ func TestHeavy_OrderSurvivesAStartTimeThatPassesDuringTheBatch(t *testing.T) {
 			_, err := clientOf(c, clustertest.Distant(c.Store.Connect())).EnqueueAll(t.Context(), tasks)
 			c.Must(err)
 			c.Start(core.Options{}, nil)
-			clock.Sleep(t.Context(), 5*time.Second)
+			ctxtime.Sleep(t.Context(), 5*time.Second)
 
 			started := map[string]bool{}
 			for _, run := range c.Ran("") {

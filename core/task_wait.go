@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // The end of a run is not announced, so WaitTask polls. The interval grows with the time waited.
@@ -66,7 +67,7 @@ func (s *Scheduler) nextPause() func(ctx context.Context, interval, waited time.
 		return simulated.NextPause()
 	}
 	return func(ctx context.Context, interval, _ time.Duration) error {
-		clock.Sleep(ctx, interval)
+		ctxtime.Sleep(ctx, interval)
 		return ctx.Err()
 	}
 }

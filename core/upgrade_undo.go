@@ -8,11 +8,11 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // UndoUpgrade returns the store to level 1, so that pods of version 0.4.0 can use it. It rewrites
@@ -37,7 +37,7 @@ func (s *Scheduler) UndoUpgrade(ctx context.Context) error {
 	}
 
 	// After this time, a client that still creates a compact task converts it in recheckEncoding.
-	clock.Sleep(ctx, storeio.MoveSettle)
+	ctxtime.Sleep(ctx, storeio.MoveSettle)
 	if err := s.expandAllTasks(ctx); err != nil {
 		return fmt.Errorf("cannot rewrite the tasks for level %d: %w", meta.FirstLevel, err)
 	}

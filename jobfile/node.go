@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 const (
@@ -87,13 +88,7 @@ func (n *node) describe() string {
 	return "nothing"
 }
 
-func shorten(s string) string {
-	const most = 60
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "..."
-}
+func shorten(s string) string { return cliptext.Excerpt(s, 60) }
 
 // json returns the value as canonical JSON.
 func (n *node) json() []byte { return n.append(nil) }

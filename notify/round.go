@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A round is the sending phase of one run. It sends to all receivers concurrently, and repeats the
@@ -117,10 +119,6 @@ func (r *round) send(ctx context.Context, receiver *Receiver, msg *Message) erro
 func (r *round) sleep(ctx context.Context, d time.Duration) error {
 	r.gate.RUnlock()
 	defer r.gate.RLock()
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	ctxtime.Sleep(ctx, d)
+	return context.Cause(ctx)
 }

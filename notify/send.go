@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -102,8 +101,8 @@ func (n *Notifier) post(ctx context.Context, r *Receiver, m *Message, body []byt
 
 // classify marks the error of a response as a rate limit or a refusal, if it is one.
 func classify(resp *http.Response, err error) error {
-	if wait, ok := retryAfter(resp.Header); ok {
-		return &rateLimitError{err, min(max(wait, time.Second), maxRetryAfter)}
+	if wait, ok := httponce.RetryAfter(resp.Header, time.Now(), maxRetryAfter); ok {
+		return &rateLimitError{err, max(wait, time.Second)}
 	}
 	switch resp.StatusCode {
 	case http.StatusTooManyRequests:
@@ -116,22 +115,6 @@ func classify(resp *http.Response, err error) error {
 		return fmt.Errorf("%w: %w", errRefused, err)
 	}
 	return err
-}
-
-// retryAfter parses Retry-After, which is a number of seconds or an HTTP date.
-func retryAfter(h http.Header) (time.Duration, bool) {
-	value := h.Get("Retry-After")
-	if seconds, err := strconv.ParseFloat(value, 64); err == nil && seconds >= 0 {
-		return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second)), true
-	}
-	until, err := http.ParseTime(value)
-	if err != nil {
-		return 0, false
-	}
-	if now, err := http.ParseTime(h.Get("Date")); err == nil { // the server's clock may differ
-		return until.Sub(now), true
-	}
-	return time.Until(until), true
 }
 
 // submitToHandler creates a one-off job that passes the message to a handler. The job's ID contains

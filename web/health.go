@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -48,10 +49,8 @@ func (a *api) awaitPod(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, readyWait)
 	defer cancel()
 	for !a.s.Ready() {
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, readyPoll) {
 			return false
-		case <-time.After(readyPoll):
 		}
 	}
 	return true

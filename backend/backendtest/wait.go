@@ -3,6 +3,8 @@ package backendtest
 import (
 	"fmt"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // caseTimeout is the time limit for one case. It only turns a hang into a failure.
@@ -27,14 +29,10 @@ func (e *env) eventually(d time.Duration, fn func() error) error {
 
 // wait sleeps for d. It returns an error if the case times out first.
 func (e *env) wait(d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-e.ctx.Done():
+	if !ctxtime.Sleep(e.ctx, d) {
 		return fmt.Errorf("the case timed out: %w", e.ctx.Err())
 	}
+	return nil
 }
 
 // returnTimeout is how long a method may take to return after its context is done or its store is

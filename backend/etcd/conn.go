@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // New connects to the etcd cluster and checks that the cluster is safe to use. The caller must
@@ -178,7 +179,7 @@ func (s *Store) ended(ctx context.Context) error {
 
 // pause sleeps for electionPause before a call is retried.
 func (s *Store) pause(ctx context.Context) error {
-	s.sleep(ctx, electionPause)
+	ctxtime.SleepOrWake(ctx, electionPause, s.done)
 	return s.ended(ctx)
 }
 

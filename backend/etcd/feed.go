@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
@@ -63,7 +64,7 @@ func (s *Store) Watch(ctx context.Context, fn func(core.Change)) error {
 func (s *Store) watchLoop(ctx context.Context, changes chan<- core.Change) {
 	for ctx.Err() == nil {
 		_ = s.watchOnce(ctx, changes) // every error is handled by starting a new watch
-		s.sleep(ctx, feedPause)
+		ctxtime.SleepOrWake(ctx, feedPause, s.done)
 	}
 }
 

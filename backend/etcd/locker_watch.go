@@ -7,6 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
@@ -41,21 +42,10 @@ func (s *Store) startSessionWatch(ctx context.Context) {
 				if s.leases.watched.needed() {
 					s.watchSessions(ctx)
 				}
-				s.sleep(ctx, sessionWatchRetryDelay)
+				ctxtime.SleepOrWake(ctx, sessionWatchRetryDelay, s.done)
 			}
 		})
 	})
-}
-
-// sleep returns after d has elapsed, ctx is done or the store is closed.
-func (s *Store) sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-s.done:
-	case <-t.C:
-	}
 }
 
 // watchSessions records session events until the watch fails, the store switches members, the

@@ -12,6 +12,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -138,7 +139,7 @@ func writeEveryMillisecond(t *testing.T, s *Store) (stop func() (keys []string))
 		writers sync.WaitGroup
 	)
 	writers.Go(func() {
-		for sleep(ctx, time.Millisecond) {
+		for ctxtime.Sleep(ctx, time.Millisecond) {
 			key := fmt.Sprint("key", len(keys))
 			keys = append(keys, key)
 			writers.Go(func() {

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // An adminClient sends administrative requests to a cluster. Both members and remote clients
@@ -295,7 +296,7 @@ func (s *Store) digestOf(ctx context.Context, m Member, index uint64) Digest {
 		if err == nil && d.Index >= index {
 			return d
 		}
-		if !sleep(ctx, 20*time.Millisecond) {
+		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			d = Digest{ID: m.ID, Addr: m.Addr, Error: "the member has not applied the verification entry yet"}
 			if err != nil {
 				d.Error = err.Error()

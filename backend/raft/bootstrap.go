@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // discoverCluster determines which cluster this member belongs to. That is the cluster recorded in
@@ -46,7 +47,7 @@ func (n *node) discoverCluster(ctx context.Context) (bootstrap bool, err error) 
 			logged = true
 			n.log.Info("waiting for the cluster to be bootstrapped", slog.String("by", n.settings.Hosts[0]), slog.Any("hosts", n.settings.Hosts))
 		}
-		if !sleep(ctx, discoveryInterval) {
+		if !ctxtime.Sleep(ctx, discoveryInterval) {
 			return false, fmt.Errorf("%w: %s", ctx.Err(), n.explainNoCluster(statuses))
 		}
 	}

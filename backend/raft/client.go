@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
@@ -54,7 +55,7 @@ func newRemoteClient(ctx context.Context, s Settings) (*remoteClient, error) {
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
-		if sleep(ctx, retryInterval) && !errors.Is(err, core.ErrRefused) {
+		if ctxtime.Sleep(ctx, retryInterval) && !errors.Is(err, core.ErrRefused) {
 			continue
 		}
 		r.close()
@@ -212,7 +213,7 @@ func (r *remoteClient) callLeader(ctx context.Context, call func(ctx context.Con
 			return expired
 		}
 		discoverErr = r.discover(ctx)
-		if !sleep(ctx, retryInterval) {
+		if !ctxtime.Sleep(ctx, retryInterval) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), errors.Join(err, discoverErr))
 		}
 	}
@@ -248,7 +249,7 @@ func readRemote[Q, R any](ctx context.Context, r *remoteClient, path string, see
 		if expired := r.quorumWait.check(&r.settings, began, errors.Join(errs...)); expired != nil {
 			return nil, expired
 		}
-		if !sleep(ctx, retryInterval) {
+		if !ctxtime.Sleep(ctx, retryInterval) {
 			return nil, fmt.Errorf("%w: %w", context.Cause(ctx), errors.Join(errs...))
 		}
 	}
@@ -312,7 +313,7 @@ func (r *remoteClient) watch(ctx context.Context, fn func(core.Change)) error {
 				return nil //nolint:nilerr // Watch returns nil when ctx ends
 			}
 		}
-		if !sleep(ctx, retryInterval) {
+		if !ctxtime.Sleep(ctx, retryInterval) {
 			return nil
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -84,7 +85,7 @@ func (c *runCounter) work(ctx context.Context, run core.Run) error {
 	c.mu.Lock()
 	c.calls[fmt.Sprint(run.Trigger)]++
 	c.mu.Unlock()
-	sleep(ctx, 2500*time.Millisecond)
+	ctxtime.Sleep(ctx, 2500*time.Millisecond)
 	return ctx.Err()
 }
 
@@ -100,7 +101,7 @@ func keepsOutcomes(t *testing.T, members []Settings, stop func(*embeddedFleet)) 
 			t.Error(err)
 		}
 	}
-	sleep(t.Context(), 5*time.Second)
+	ctxtime.Sleep(t.Context(), 5*time.Second)
 	stop(f)
 	f.stopAll(0)
 
@@ -111,7 +112,7 @@ func keepsOutcomes(t *testing.T, members []Settings, stop func(*embeddedFleet)) 
 			t.Error(err)
 		}
 	}
-	sleep(t.Context(), 5*time.Second)
+	ctxtime.Sleep(t.Context(), 5*time.Second)
 	succeeded := 0
 	for i := range f.pods {
 		job, err := f.pods[0].Job(t.Context(), fmt.Sprint("job", i))
@@ -147,7 +148,7 @@ func TestHeavy_StoppingMembersOneByOneKeepsOutcomes(t *testing.T) {
 						if took := time.Since(start); took > 10*time.Second { // the default timeout of docker stop
 							t.Errorf("stopping pod %d took %v", i, took)
 						}
-						sleep(t.Context(), 4*time.Second)
+						ctxtime.Sleep(t.Context(), 4*time.Second)
 					}
 				})
 			})
@@ -170,7 +171,7 @@ func TestHeavy_StandbyOutlivesAllVoters(t *testing.T) {
 						}
 					}
 					stopping.Wait()
-					sleep(t.Context(), 10*time.Second)
+					ctxtime.Sleep(t.Context(), 10*time.Second)
 				})
 			})
 		})
@@ -189,7 +190,7 @@ func TestHeavy_TwoVotersStopAtOnce(t *testing.T) {
 				f.stop[clientPod]()
 				var stopping sync.WaitGroup
 				stopping.Go(f.stop[1])
-				sleep(t.Context(), time.Duration(step)*time.Millisecond)
+				ctxtime.Sleep(t.Context(), time.Duration(step)*time.Millisecond)
 				stopping.Go(f.stop[2])
 				stopping.Wait()
 				if err := createOnce(t, f.stores[0], time.Minute, "after"); err != nil || len(f.stores[0].node.voters()) != 1 {
@@ -224,7 +225,7 @@ func TestOverlappingRestartsKeepThreeVoters(t *testing.T) {
 		f.stop[0]()
 		var second sync.WaitGroup
 		second.Go(f.stop[1])
-		sleep(t.Context(), holdForSignal/2)
+		ctxtime.Sleep(t.Context(), holdForSignal/2)
 		f.startPod(0, slowWork)
 		second.Wait()
 		if got := len(f.stores[2].node.voters()); got != 3 {
@@ -273,7 +274,7 @@ func TestHeavy_RandomStopsKeepOutcomes(t *testing.T) {
 						if random.IntN(2) == 0 {
 							f.stop[i]()
 						}
-						sleep(t.Context(), time.Duration(random.IntN(2)*random.IntN(12_000))*time.Millisecond)
+						ctxtime.Sleep(t.Context(), time.Duration(random.IntN(2)*random.IntN(12_000))*time.Millisecond)
 					}
 					signalled.Wait()
 				})

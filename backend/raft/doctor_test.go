@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -179,13 +180,13 @@ func TestCheckRemembersAVoterThatARestartHasRemoved(t *testing.T) {
 		f.stop[0]()
 		f.stop[1]()
 		f.startPod(1, slowWork)
-		sleep(t.Context(), 10*time.Second)
+		ctxtime.Sleep(t.Context(), 10*time.Second)
 		if voters := f.stores[2].node.voters(); len(voters) != 1 || !severe() {
 			t.Errorf("with the voters %v, the missing member is severe: %v", voters, severe())
 		}
 
 		f.startPod(0, slowWork)
-		sleep(t.Context(), 10*time.Second)
+		ctxtime.Sleep(t.Context(), 10*time.Second)
 		if severe() {
 			t.Error("the member has returned, but the finding remains")
 		}

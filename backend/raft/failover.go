@@ -10,6 +10,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // When a leader is killed, its kernel closes its connections immediately, but Raft still waits up
@@ -43,7 +45,7 @@ func (n *node) refusesConnections(addr string) bool {
 			return errors.Is(err, syscall.ECONNREFUSED)
 		}
 		_ = c.Close()
-		if !sleep(n.ctx, 10*time.Millisecond) {
+		if !ctxtime.Sleep(n.ctx, 10*time.Millisecond) {
 			return false
 		}
 	}
@@ -61,7 +63,7 @@ func (n *node) startEarlyElection(dead *leadership) {
 	}
 	slices.SortFunc(voters, cmp.Compare)
 	rank := slices.Index(voters, n.id())
-	if rank < 0 || !sleep(n.ctx, time.Duration(rank)*n.settings.Election/4) {
+	if rank < 0 || !ctxtime.Sleep(n.ctx, time.Duration(rank)*n.settings.Election/4) {
 		return
 	}
 	if now := n.leadership.Load(); now.id != dead.id && now.id != "" || n.raft.State() != hraft.Follower {

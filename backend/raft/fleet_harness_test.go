@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/testutil"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/syncbuf"
 )
 
@@ -73,7 +74,7 @@ func (f *embeddedFleet) start(work core.Handler) {
 	}
 	members.Wait()
 	f.startPod(client, work)
-	sleep(f.t.Context(), 5*time.Second) // wait for all members to become voters
+	ctxtime.Sleep(f.t.Context(), 5*time.Second) // wait for all members to become voters
 }
 
 func (f *embeddedFleet) startPod(i int, work core.Handler) {
@@ -111,8 +112,8 @@ func (f *embeddedFleet) stopAll(gap time.Duration) {
 	var pods sync.WaitGroup
 	for _, stop := range f.stop {
 		pods.Go(stop)
-		sleep(f.t.Context(), gap)
+		ctxtime.Sleep(f.t.Context(), gap)
 	}
 	pods.Wait()
-	sleep(f.t.Context(), time.Minute) // let Raft's backoff timers expire
+	ctxtime.Sleep(f.t.Context(), time.Minute) // let Raft's backoff timers expire
 }

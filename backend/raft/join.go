@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A joinRequest asks the leader to add a member, or to update the member's address.
@@ -32,7 +33,7 @@ type emptyResponse struct{}
 func (n *node) keepJoined(ctx context.Context) {
 	interval := 50 * time.Millisecond                         // poll quickly at first, because the pod is waiting to start
 	electionTime := max(3*time.Second, 5*n.settings.Election) // a healthy cluster has a leader within this time
-	for lastContact := time.Now(); sleep(ctx, interval); {
+	for lastContact := time.Now(); ctxtime.Sleep(ctx, interval); {
 		if n.leaving.Load() {
 			return
 		}

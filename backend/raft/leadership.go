@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A leadership is this member's view of who the leader is. It is immutable, and is replaced as a
@@ -167,7 +168,7 @@ func (n *node) establishLeadership(ctx context.Context) bool {
 		if ctx.Err() == nil && !errors.Is(err, hraft.ErrNotLeader) && !errors.Is(err, hraft.ErrLeadershipLost) {
 			n.log.Warn("the new leader is not ready", slog.Any("error", err))
 		}
-		if !sleep(ctx, 20*time.Millisecond) {
+		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			return false
 		}
 	}
@@ -179,7 +180,7 @@ func (n *node) establishLeadership(ctx context.Context) bool {
 func (n *node) beginTerm(ctx context.Context) error {
 	n.measureClockOffset(ctx)
 	n.beginClock()
-	if !sleep(ctx, clockLeadWait) {
+	if !ctxtime.Sleep(ctx, clockLeadWait) {
 		return context.Cause(ctx)
 	}
 	cluster, _ := n.fsm.Identity()
@@ -195,16 +196,4 @@ func (n *node) beginTerm(ctx context.Context) error {
 		return err
 	}
 	return n.disk.ClearRecoveredEpoch()
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

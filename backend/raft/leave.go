@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // leaveTimeout is how long a stopping member tries to leave the cluster. If it fails, the leader
@@ -31,7 +32,7 @@ func (n *node) leave(absent []string) bool {
 			others, _ := n.otherServers(n.servers())
 			return len(others) > 0
 		}
-		if !sleep(ctx, 20*time.Millisecond) {
+		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			n.log.Warn("stopped without leaving the cluster; the other members will treat this member as dead", slog.Any("error", err))
 			return false
 		}
@@ -109,7 +110,7 @@ func (n *node) handleLeave(ctx context.Context, q removeRequest) (emptyResponse,
 		if n.reconcileOnce(ctx) {
 			continue
 		}
-		if !sleep(ctx, 50*time.Millisecond) {
+		if !ctxtime.Sleep(ctx, 50*time.Millisecond) {
 			break
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -159,7 +160,7 @@ func (c *linearCluster) voters(n int) {
 // are lost.
 func (c *linearCluster) work() {
 	for i := range 12 {
-		sleep(c.t.Context(), linearBreak)
+		ctxtime.Sleep(c.t.Context(), linearBreak)
 		c.networks[linearMembers].sever()
 		if i%4 == 0 {
 			c.networks[i/4%linearMembers].sever()

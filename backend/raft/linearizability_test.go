@@ -12,6 +12,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -186,7 +187,7 @@ func (h *linearHistory) settle(op core.Op, pending ...int) {
 			h.err = errors.Join(err, h.cluster.t.Context().Err())
 			return
 		case err != nil:
-			sleep(h.cluster.t.Context(), linearEvery)
+			ctxtime.Sleep(h.cluster.t.Context(), linearEvery)
 			continue
 		case errors.Is(results[0].Err, core.ErrUncertain):
 			pending = append(pending, h.recordUncertain(op, call))

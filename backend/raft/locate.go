@@ -12,6 +12,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A member reports a new address to the leader. If the voters have moved together, they must first
@@ -38,7 +39,7 @@ func (s redirectingStream) Dial(address hraft.ServerAddress, timeout time.Durati
 // leader, and afterwards until the configuration has their addresses.
 func (n *node) trackMoves(ctx context.Context) {
 	var known moves
-	for sleep(ctx, discoveryInterval) {
+	for ctxtime.Sleep(ctx, discoveryInterval) {
 		if n.hasLeaderContact() && len(known) == 0 {
 			continue
 		}

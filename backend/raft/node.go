@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/backend/raft/internal/storage"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A node is a running cluster member. It consists of a Raft instance, the replicated state machine
@@ -227,7 +228,7 @@ func (n *node) waitReady(ctx context.Context) error {
 			logged = time.Now()
 			n.log.Warn("this member is waiting for the cluster", slog.Any("error", err))
 		}
-		if !sleep(ctx, 10*time.Millisecond) {
+		if !ctxtime.Sleep(ctx, 10*time.Millisecond) {
 			return fmt.Errorf("stopped waiting to join the cluster through the hosts %v (%w): %w", n.settings.Hosts, ctx.Err(), err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/fsm"
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // These limits bound how long a stopping voter waits for pods that may never be told to stop. The
@@ -65,7 +66,7 @@ func (n *node) awaitPods(pods *podWatch, rule holdRule) (serving []string) {
 		if first {
 			n.log.Info("keeping the quorum until other pods have stored their outcomes or another voter returns", slog.Any("pods", waiting))
 		}
-		if !sleep(n.ctx, holdPoll) { // the time for Close has run out
+		if !ctxtime.Sleep(n.ctx, holdPoll) { // the time for Close has run out
 			return slices.Concat(waiting, overdue)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -21,11 +22,11 @@ func (f *embeddedFleet) runOn(i int) {
 	if err := f.pods[i].Put(f.t.Context(), job); err != nil {
 		f.t.Error(err)
 	}
-	sleep(f.t.Context(), 2*time.Second)
+	ctxtime.Sleep(f.t.Context(), 2*time.Second)
 }
 
 func slowWork(ctx context.Context, _ core.Run) error {
-	sleep(ctx, 14*time.Second)
+	ctxtime.Sleep(ctx, 14*time.Second)
 	return ctx.Err()
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // Reads must reflect other clients' commits within one second. A recent heartbeat does not
@@ -66,7 +68,7 @@ func (n *node) ensureFresh(ctx context.Context) error {
 		if fresh {
 			return nil
 		}
-		if !sleep(ctx, freshnessRetryInterval) {
+		if !ctxtime.Sleep(ctx, freshnessRetryInterval) {
 			return context.Cause(ctx)
 		}
 	}
@@ -86,7 +88,7 @@ func (n *node) syncWithLeader(ctx context.Context, l *leadership) {
 		return
 	}
 	for n.raft.AppliedIndex() < p.Commit {
-		if !sleep(ctx, time.Millisecond) {
+		if !ctxtime.Sleep(ctx, time.Millisecond) {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -32,7 +33,7 @@ func (c *testCluster) rollUnderWrites(client *Store, prefix string, restart func
 	ctx, stop := context.WithCancel(c.t.Context())
 	defer stop()
 	writer.Go(func() {
-		for i := 0; sleep(ctx, 100*time.Millisecond); i++ {
+		for i := 0; ctxtime.Sleep(ctx, 100*time.Millisecond); i++ {
 			key := fmt.Sprint(prefix, i)
 			err := createOnce(c.t, client, 2*time.Second, key)
 			if errors.Is(err, core.ErrUncertain) { // the member stopped during the request

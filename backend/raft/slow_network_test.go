@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -55,7 +56,7 @@ func (c *slowConn) Write(b []byte) (sent int, err error) {
 		c.link.free = c.link.free.Add(time.Duration(len(part)) * time.Second / time.Duration(c.link.rate))
 		wait := time.Until(c.link.free)
 		c.link.mu.Unlock()
-		sleep(context.Background(), wait)
+		ctxtime.Sleep(context.Background(), wait)
 		var n int
 		n, err = c.Conn.Write(part) // enforces the write deadline
 		sent += n

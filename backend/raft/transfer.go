@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // This file transfers leadership as section 3.10 of the Raft dissertation describes: the leader
@@ -122,7 +123,7 @@ func (n *node) awaitReplication(ctx context.Context, target membership.Peer) err
 		if n.replicatedTo(target) >= last {
 			return nil
 		}
-		if !sleep(ctx, transferPollInterval) {
+		if !ctxtime.Sleep(ctx, transferPollInterval) {
 			return fmt.Errorf("member %s has not caught up with the log; try again later, or choose another voter", target.ID)
 		}
 	}
@@ -153,7 +154,7 @@ func (n *node) handOver(ctx context.Context, target membership.Peer) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("member %s did not start an election in time; try again, or choose another voter", target.ID)
 		}
-		sleep(ctx, transferPollInterval)
+		ctxtime.Sleep(ctx, transferPollInterval)
 	}
 	return nil
 }

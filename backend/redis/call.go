@@ -9,6 +9,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // run calls fn and waits until fn returns, ctx is done or the store is closed. If ctx can be
@@ -109,7 +110,7 @@ func read[T any](ctx context.Context, s *Store, fn func(context.Context, *readPi
 			return v, err
 		}
 		if d := s.settings.retryDelay(try); d > 0 {
-			wait(ctx, d)
+			ctxtime.Sleep(ctx, d)
 		}
 	}
 }

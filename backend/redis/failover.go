@@ -8,6 +8,8 @@ import (
 	"time"
 
 	goredis "github.com/redis/go-redis/v9"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // sentinelPollInterval is how often the client polls a silent sentinel for the primary's address,
@@ -25,7 +27,7 @@ func (s *Store) followSentinels(ctx context.Context) {
 		s.calls.Go(func() {
 			for ctx.Err() == nil {
 				s.followSentinel(ctx, n)
-				wait(ctx, sentinelPollInterval)
+				ctxtime.Sleep(ctx, sentinelPollInterval)
 			}
 		})
 	}
@@ -57,7 +59,7 @@ func (s *Store) followSentinel(ctx context.Context, n int) {
 			}
 			continue
 		case errorCode(err) == "NOPERM": // the user may poll but not subscribe
-			wait(ctx, sentinelPollInterval)
+			ctxtime.Sleep(ctx, sentinelPollInterval)
 		case !errors.As(err, &network) || !network.Timeout():
 			return
 		}

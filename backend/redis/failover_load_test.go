@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -113,7 +114,7 @@ func (l *load) put(id string, schedule core.Schedule) {
 // enqueue submits tasks until ctx ends. Like the CLI, it often uses a new connection.
 func (l *load) enqueue(ctx context.Context, client int) {
 	for round := 0; round < 2000 && ctx.Err() == nil; round++ {
-		wait(ctx, 50*time.Millisecond)
+		ctxtime.Sleep(ctx, 50*time.Millisecond)
 		store, err := Open(ctx, l.url)
 		if err != nil {
 			continue

@@ -10,6 +10,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
@@ -36,34 +37,24 @@ func (s *Store) Watch(ctx context.Context, fn func(core.Change)) error {
 	s.truncating.Do(func() { s.calls.Go(func() { s.truncateIncidents(s.lifetime) }) })
 
 	n := 0 // a cluster forwards messages to all nodes, so any node will do
-	for pause := feedPause; ctx.Err() == nil; pause = min(2*pause, feedPauseLong) {
+	for failures := 0; ctx.Err() == nil; failures++ {
 		v := s.current()
 		pool := v.nodes[n%len(v.nodes)]
 		heard, err := s.listen(ctx, pool, fn)
 		if heard {
-			pause = feedPause
+			failures = 0
 		}
 		if moved, ok := errors.AsType[*serverChangedError](err); ok {
 			s.replaceNode(pool, moved.to)
 			continue
 		}
 		n++
-		wait(ctx, pause)
+		ctxtime.Sleep(ctx, ctxtime.Delay(feedPause, feedPauseLong, failures))
 	}
 	if outer.Err() == nil {
 		return fmt.Errorf("watch: %w", core.ErrClosed)
 	}
 	return nil
-}
-
-// wait returns after d has elapsed or ctx is done.
-func wait(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }
 
 // listen passes changes to fn until the connection breaks or ctx is done. The result heard reports

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/epochid"
 	"github.com/belfry-io/belfry/internal/base/readonly"
 )
@@ -78,7 +79,7 @@ func (s *Store) resume(ctx context.Context, problem string, lastUsed time.Time) 
 			return
 		}
 		if reported.age < reportPeriod {
-			wait(ctx, reportPeriod-reported.age)
+			ctxtime.Sleep(ctx, reportPeriod-reported.age)
 			continue
 		}
 		until := cmp.Or(reported.until, lastUsed)

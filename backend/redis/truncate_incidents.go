@@ -8,6 +8,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -27,7 +28,7 @@ func (s *Store) truncateIncidents(ctx context.Context) {
 		if !found {
 			return
 		}
-		wait(ctx, truncateInterval)
+		ctxtime.Sleep(ctx, truncateInterval)
 	}
 }
 

@@ -304,23 +304,10 @@ func responseError(resp *http.Response, expected []int, now time.Time) error {
 	if code != http.StatusTooManyRequests && code < 500 {
 		return core.Permanent(err)
 	}
-	if after := retryAfter(resp.Header.Get("Retry-After"), now); after > 0 {
+	if after, _ := httponce.RetryAfter(resp.Header, now, maxRetryAfter); after > 0 {
 		return core.RetryAfter(err, after)
 	}
 	return err
-}
-
-// retryAfter parses a Retry-After header, which holds seconds or a date. It returns 0 if the value
-// is missing, invalid or in the past.
-func retryAfter(value string, now time.Time) time.Duration {
-	if seconds, err := strconv.ParseUint(value, 10, 31); err == nil {
-		return min(time.Duration(seconds)*time.Second, maxRetryAfter)
-	}
-	at, err := http.ParseTime(value)
-	if err != nil {
-		return 0
-	}
-	return max(0, min(at.Sub(now), maxRetryAfter))
 }
 
 // unwrapURLError removes the *url.Error wrapper, whose message would repeat the full URL.

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 	"github.com/belfry-io/belfry/internal/base/textfile"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
@@ -170,9 +171,5 @@ func Span(d core.DayOff) string {
 
 // nameOf collapses the white space in an entry's name and truncates the name to maxName bytes.
 func nameOf(text string) string {
-	text = strings.Join(strings.Fields(text), " ")
-	if len(text) > maxName {
-		text = strings.ToValidUTF8(text[:maxName], "")
-	}
-	return text
+	return cliptext.Head(strings.Join(strings.Fields(text), " "), maxName)
 }

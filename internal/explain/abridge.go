@@ -2,7 +2,8 @@ package explain
 
 import (
 	"fmt"
-	"strings"
+
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // MaxMessage is the number of bytes that a server keeps of one error message.
@@ -14,6 +15,7 @@ func Abridge(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}
-	head, tail := strings.ToValidUTF8(text[:limit/2], ""), strings.ToValidUTF8(text[len(text)-limit/2:], "")
+	text = cliptext.Valid(text)
+	head, tail := cliptext.Head(text, limit/2), cliptext.Tail(text, limit/2)
 	return fmt.Sprintf("%s...(%d bytes omitted)...%s", head, len(text)-len(head)-len(tail), tail)
 }

@@ -43,6 +43,7 @@ func rules() []rule {
 		table     = "backend/internal/table"
 		backlog   = "internal/base/backloghint"
 		cliptext  = "internal/base/cliptext"
+		ctxtime   = "internal/base/ctxtime"
 		collector = "internal/collector"
 		watch     = "internal/clusterwatch"
 		promlib   = "github.com/prometheus/client_golang"
@@ -74,7 +75,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/jobsource", "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, "internal/base/requestkey", secretref, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{cliptext, ctxtime, backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/jobsource", "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, "internal/base/requestkey", secretref, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -94,7 +95,7 @@ func rules() []rule {
 		{dir: "internal/base/requestkey"},
 		{dir: shutdown},
 		{dir: verified},
-		{dir: timetext},
+		{dir: timetext, own: []string{cliptext}},
 		{dir: topic},
 		{dir: watchgap},
 
@@ -106,13 +107,13 @@ func rules() []rule {
 		{dir: remote, own: []string{"core", table}},
 		{dir: storeurl, own: []string{"core", textfile}},
 		{dir: "backend/memory", own: []string{"core", table}, tests: []string{watchgap}},
-		{dir: "backend/redis", own: []string{"core", "backend", epochid, expiry, readonly, remote, storeurl, table, textfile, topic, watchgap}, external: []string{goRedis}},
+		{dir: "backend/redis", own: []string{ctxtime, "core", "backend", epochid, expiry, readonly, remote, storeurl, table, textfile, topic, watchgap}, external: []string{goRedis}},
 		{
-			dir: "backend/etcd", own: []string{"core", "backend", causal, expiry, pack, readonly, remote, storeurl, table, textfile, topic, watchgap},
+			dir: "backend/etcd", own: []string{ctxtime, "core", "backend", causal, expiry, pack, readonly, remote, storeurl, table, textfile, topic, watchgap},
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
-			dir: "backend/raft", own: []string{"core", "backend", "internal/base/bytesize", "internal/localuser", expiry, fsync, membudget, pack, remote, storeurl, table, textfile, topic, watchgap},
+			dir: "backend/raft", own: []string{ctxtime, "core", "backend", "internal/base/bytesize", "internal/localuser", expiry, fsync, membudget, pack, remote, storeurl, table, textfile, topic, watchgap},
 			external: []string{
 				"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog",
 				"go.etcd.io/bbolt", "github.com/klauspost/compress",
@@ -124,38 +125,38 @@ func rules() []rule {
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.
-		{dir: "archive", own: []string{"core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
+		{dir: "archive", own: []string{cliptext, ctxtime, "core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", textfile}},
-		{dir: "jobfile", own: []string{"core", "internal/base/fastjson", jobfield, jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}},
+		{dir: "jobfile", own: []string{cliptext, "core", "internal/base/fastjson", jobfield, jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}},
 		{dir: "internal/strictjson", own: []string{"core"}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, httponce, why, operation}},
 		{
-			dir: "web", own: []string{"archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", "internal/base/requestkey", collector, verified, watch, jobsyntax},
+			dir: "web", own: []string{ctxtime, "archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", "internal/base/requestkey", collector, verified, watch, jobsyntax},
 			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
 		{dir: collector, own: []string{"core", health, watch, jobsyntax}, external: []string{promlib}},
 		{dir: watch, own: []string{"core", health}},
 		{
-			dir: "notify", own: []string{"core", cliptext, explain, health, httponce, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{ctxtime, "core", cliptext, explain, health, httponce, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}, tests: []string{"internal/base/requestkey"}},
 		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
 		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", "internal/strictjson", jobsyntax, secretref, termtext, textfile}, external: []string{otel, "golang.org/x/sys"}, tests: []string{"belfrytest"}},
 		{
-			dir: "cli/internal/importer", own: []string{"core", "cli/handlers", explain, textfile, timetext, "jobfile"},
+			dir: "cli/internal/importer", own: []string{cliptext, "core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},
 		},
 		{
-			dir: "internal/daysoff", own: []string{"core", textfile, timetext},
+			dir: "internal/daysoff", own: []string{cliptext, "core", textfile, timetext},
 			external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"},
 		},
 		{dir: "internal/joblinks", own: []string{"core", health, timetext}},
 		{dir: why, own: []string{"archive", "core", explain, health, termtext, timetext}},
 		{dir: health, own: []string{"core", cliptext, expiry, explain, timetext, jobsyntax}},
-		{dir: explain, own: []string{"core", termtext, timetext}, external: []string{runewidth}},
+		{dir: explain, own: []string{cliptext, "core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},
 		{dir: "internal/localuser"},
@@ -164,6 +165,7 @@ func rules() []rule {
 		{dir: "internal/base/bytesize"},
 		{dir: membudget, external: []string{"github.com/KimMachineGun/automemlimit"}},
 		{dir: cliptext},
+		{dir: ctxtime},
 		{dir: termtext},
 		{dir: traceKeys},
 		{dir: "internal/base/spelling"},
@@ -185,10 +187,10 @@ func rules() []rule {
 		{dir: "deploy", tests: []string{yaml, shutdown}},
 
 		// Test support.
-		{dir: "core/internal/clustertest", own: []string{"core", "core/internal/clock", "backend/memory"}, harness: true},
+		{dir: "core/internal/clustertest", own: []string{ctxtime, "core", "core/internal/clock", "backend/memory"}, harness: true},
 		{dir: "internal/repocheck"},
-		{dir: "belfrytest", own: []string{"core", "backend/memory", explain, "internal/base/lanewait"}, harness: true},
-		{dir: "backend/backendtest", own: []string{"core"}, external: []string{porcupine}, harness: true},
+		{dir: "belfrytest", own: []string{ctxtime, "core", "backend/memory", explain, "internal/base/lanewait"}, harness: true},
+		{dir: "backend/backendtest", own: []string{ctxtime, "core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
 		{dir: "internal/testutil/proctest", own: []string{"internal/base/localport", "internal/testutil/syncbuf"}, external: []string{goRedis, "golang.org/x/sys"}, harness: true},
 		{dir: "internal/testutil/bubble", harness: true},
@@ -196,7 +198,7 @@ func rules() []rule {
 		{dir: "internal/testutil/fieldtest", own: []string{jobfield}, harness: true},
 		{dir: "internal/testutil/syncbuf", harness: true},
 		{dir: "internal/testutil/timing", harness: true},
-		{dir: "internal/testutil/waitfor", harness: true},
+		{dir: "internal/testutil/waitfor", own: []string{ctxtime}, harness: true},
 		{dir: "internal/testutil/quota", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/faultstore", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/readcount", own: []string{"core"}, harness: true},

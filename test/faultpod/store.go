@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/etcd"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A faultyStore wraps a store and injects faults into its calls. Session calls are affected too,
@@ -107,12 +108,8 @@ func (s *faultyStore) dropResponse(ctx context.Context) bool {
 	if !s.faults.armed.Load() {
 		return false
 	}
-	if s.faults.delay > 0 {
-		select {
-		case <-time.After(time.Duration(s.random() * float64(s.faults.delay))):
-		case <-ctx.Done():
-			return true
-		}
+	if s.faults.delay > 0 && !ctxtime.Sleep(ctx, time.Duration(s.random()*float64(s.faults.delay))) {
+		return true
 	}
 	bad := s.random() < s.faults.lose
 	if bad && s.faults.lost.Add(1) == 1 {

@@ -52,13 +52,3 @@ const (
 	MaxPollInterval = 30 * time.Second
 	PollCostFactor  = 20
 )
-
-// Sleep waits for d or until ctx ends.
-func Sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -20,7 +21,7 @@ type slowStore struct {
 }
 
 func (s *slowStore) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	Sleep(ctx, s.delay)
+	ctxtime.Sleep(ctx, s.delay)
 	return s.Store.Get(ctx, q)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/execlog"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -208,10 +209,8 @@ func (d *demo) checkFree(ctx context.Context, jobs []core.Job) error {
 // awaitEnd waits until no job has a fire time or a run left, or until finishTimeout expires. A
 // timeout is not an error, because the report lists the missing runs.
 func (d *demo) awaitEnd(ctx context.Context, jobs []core.Job, w execlog.Window) error {
-	select {
-	case <-ctx.Done():
+	if !ctxtime.Sleep(ctx, time.Until(w.To)) {
 		return nil
-	case <-time.After(time.Until(w.To)):
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -243,7 +242,7 @@ func (d *demo) awaitEnd(ctx context.Context, jobs []core.Job, w execlog.Window) 
 // make no progress during a stall.
 func sleepWhileRunning(ctx context.Context, d time.Duration) {
 	for ; d > 0 && ctx.Err() == nil; d -= finishPoll {
-		cmdutil.Sleep(ctx, finishPoll)
+		ctxtime.Sleep(ctx, finishPoll)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // wrappers lists programs and shell keywords that only start another program. A job is never named
@@ -62,9 +64,5 @@ func sanitizeID(text string) string {
 		}
 		return '-'
 	}, text)
-	const most = 100
-	if len(text) > most {
-		text = strings.ToValidUTF8(text[:most], "")
-	}
-	return strings.Trim(text, "-.")
+	return strings.Trim(cliptext.Head(text, 100), "-.")
 }

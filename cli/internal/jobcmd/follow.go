@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/why"
@@ -90,8 +91,8 @@ func followRun(env *cmdutil.Env, c *cli.Context, s client.Client, trigger core.T
 // watch polls the run until it has an outcome or ctx ends. It keeps polling while the backend is
 // unreachable.
 func watch(ctx context.Context, env *cmdutil.Env, c *cli.Context, f *runFollower) error {
-	unreachable, wait := false, firstPollInterval
-	for ctx.Err() == nil {
+	unreachable := false
+	for polls := 0; ctx.Err() == nil; polls++ {
 		begin := time.Now()
 		err := f.poll(ctx, c)
 		switch {
@@ -107,8 +108,8 @@ func watch(ctx context.Context, env *cmdutil.Env, c *cli.Context, f *runFollower
 		if unreachable = err != nil; f.outcome != nil {
 			return nil
 		}
-		cmdutil.Sleep(ctx, min(max(wait, cmdutil.PollCostFactor*time.Since(begin)), cmdutil.MaxPollInterval))
-		wait = min(2*wait, cmdutil.MinPollInterval)
+		wait := ctxtime.Delay(firstPollInterval, cmdutil.MinPollInterval, polls)
+		ctxtime.Sleep(ctx, min(max(wait, cmdutil.PollCostFactor*time.Since(begin)), cmdutil.MaxPollInterval))
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
@@ -143,7 +144,7 @@ func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r arch
 	q.Pod = tail.PodOf(ctx, s.Inspect, q.Attempt)
 	log, err := r.Log(ctx, q)
 	for i := 0; i < 25 && ended && tail.Wrote > 0 && mayBeUploading(&log, err); i++ {
-		cmdutil.Sleep(ctx, 200*time.Millisecond) // a pod uploads small logs up to two seconds after their outcomes
+		ctxtime.Sleep(ctx, 200*time.Millisecond) // a pod uploads small logs up to two seconds after their outcomes
 		log, err = r.Log(ctx, q)
 	}
 	switch {

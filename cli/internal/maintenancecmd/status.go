@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/holdscope"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
@@ -119,7 +120,7 @@ func (t *target) await(ctx context.Context, env *cmdutil.Env, c *cli.Context, s 
 		limit = c.Duration("for")
 	}
 	begin, reported := time.Now(), ""
-	for lastBusy := begin; ; cmdutil.Sleep(ctx, 250*time.Millisecond) {
+	for lastBusy := begin; ; ctxtime.Sleep(ctx, 250*time.Millisecond) {
 		pods, err := s.Pods(ctx)
 		if err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/notifycmd"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/notify"
 )
 
@@ -50,12 +51,7 @@ func (plan *podPlan) ensureNotifyJob(ctx context.Context, s *core.Scheduler) {
 		return
 	}
 	const checkInterval, retryInterval = time.Minute, 2 * time.Second
-	for wait := time.Duration(0); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
+	for wait := time.Duration(0); ctxtime.Sleep(ctx, wait); {
 		wait = checkInterval
 		if err := storeNotifyJob(ctx, s); err != nil && !errors.Is(err, core.ErrMigrated) && ctx.Err() == nil {
 			plan.options.Logger.Warn("cannot create the notification job, so notifications may not be sent; retrying", slog.Any("error", err))

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -53,7 +54,7 @@ func followRuns(env *cmdutil.Env, c *cli.Context, s client.Client, q *runQuery) 
 			unreachable = true
 			env.PrintError([]string{"runs"}, fmt.Errorf("%w; retrying", err))
 		}
-		cmdutil.Sleep(ctx, min(max(cmdutil.MinPollInterval, cmdutil.PollCostFactor*time.Since(begin)), cmdutil.MaxPollInterval))
+		ctxtime.Sleep(ctx, min(max(cmdutil.MinPollInterval, cmdutil.PollCostFactor*time.Since(begin)), cmdutil.MaxPollInterval))
 	}
 	return nil
 }

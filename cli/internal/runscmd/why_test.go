@@ -10,9 +10,9 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/clitest"
-	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
@@ -274,7 +274,7 @@ func chainText(e *why.Explanation) string {
 }
 
 func sleepFor(ctx context.Context, d time.Duration) error {
-	cmdutil.Sleep(ctx, d)
+	ctxtime.Sleep(ctx, d)
 	return ctx.Err()
 }
 

@@ -10,15 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
-
-// A backoff is a pause that doubles with each trial.
-type backoff struct{ first, longest time.Duration }
-
-func (b backoff) after(trials int) time.Duration {
-	const maxDoublings = 16 // prevents an overflow
-	return min(b.first<<min(trials, maxDoublings), b.longest)
-}
 
 // The pauses of an ejected pod between two trials (R47).
 const (
@@ -75,7 +68,7 @@ func (c *Controller) reviewEjection(class Class, h *health, now time.Duration) {
 	if stalled < healthy {
 		h.stalledAt = 0
 	}
-	h.rejoined = now-h.pausedAt >= backoff{firstPause, longestPause}.after(h.trials)
+	h.rejoined = now-h.pausedAt >= ctxtime.Delay(firstPause, longestPause, h.trials)
 }
 
 func isBusy(peer *fleet.Peer) bool { return peer.Status.Busy() || peer.Status.Free <= 0 }
@@ -105,11 +98,11 @@ func (c *Controller) needsTrial(h *health, spec *jobdef.Spec, run *step.Run, now
 // trialTime returns from when an attempt can be the next trial. The best trial is likely to succeed on
 // a healthy pod, and can be retried if this pod is broken, so the other attempts wait longer.
 func (h *health) trialTime(a *Attempt) time.Duration {
-	pause := backoff{firstPause, longestPause}
+	pause := ctxtime.Delay(firstPause, longestPause, h.trials)
 	if h.peersBusy {
-		pause = backoff{firstBusyPause, longestBusyPause}
+		pause = ctxtime.Delay(firstBusyPause, longestBusyPause, h.trials)
 	}
-	at := h.pausedAt + pause.after(h.trials)
+	at := h.pausedAt + pause
 
 	retry, final := len(a.Run.FailedOn()) > 0, !a.Run.HasRetryLeft(a.Spec)
 	switch {

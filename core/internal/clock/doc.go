@@ -1,2 +1,2 @@
-// Package clock is the engine's only source of time: it estimates the store's clock, and it waits.
+// Package clock is the engine's only source of time: it estimates the store's clock.
 package clock

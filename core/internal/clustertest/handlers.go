@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // SlowJob makes the runs of one job take d, unless they are cancelled.
 func SlowJob(id string, d time.Duration) core.Handler {
 	return func(ctx context.Context, run core.Run) error {
 		if run.Job == id {
-			clock.Sleep(ctx, d)
+			ctxtime.Sleep(ctx, d)
 		}
 		return ctx.Err()
 	}
@@ -23,7 +23,7 @@ func SlowJob(id string, d time.Duration) core.Handler {
 // TakesAsNamed is a handler that needs the duration at the end of a task's ID, if there is one.
 func TakesAsNamed(ctx context.Context, run core.Run) error {
 	if d, err := time.ParseDuration(run.Job[strings.LastIndex(run.Job, "-")+1:]); err == nil {
-		clock.Sleep(ctx, d)
+		ctxtime.Sleep(ctx, d)
 	}
 	return ctx.Err()
 }
@@ -53,12 +53,8 @@ func (g *Gauge) During(d time.Duration) core.Handler {
 	return func(ctx context.Context, _ core.Run) error {
 		g.add(1)
 		defer g.add(-1)
-		select {
-		case <-time.After(d):
-			return nil
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
+		ctxtime.Sleep(ctx, d)
+		return context.Cause(ctx)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A Duty is work that a pod repeats in the background, such as trimming the audit log. It uses no
@@ -81,7 +81,7 @@ func (r *Runner) repeat(d Duty) {
 		case <-r.ctx.Done():
 		case <-timer.C:
 		case <-d.Wake:
-			clock.Sleep(r.ctx, d.WakeDelay)
+			ctxtime.Sleep(r.ctx, d.WakeDelay)
 		}
 		if r.ctx.Err() != nil {
 			return

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // An adopter is a core.Adopter.
@@ -71,7 +72,7 @@ func (m *Monitor) unblock(old, current Identity, now clock.Reading) {
 // awaitAdoption lets the claims resume once the store accepts this pod's writes again.
 func (m *Monitor) awaitAdoption(ctx context.Context) {
 	for {
-		clock.Sleep(ctx, m.config.Sessions.Interval())
+		ctxtime.Sleep(ctx, m.config.Sessions.Interval())
 		if ctx.Err() != nil {
 			return
 		}

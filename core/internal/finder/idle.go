@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -71,11 +72,7 @@ func (p *idlePeriod) sleep(ctx context.Context, now clock.Reading, margin clock.
 	shortened := p.shortened
 	p.mu.Unlock()
 
-	select {
-	case <-ctx.Done():
-	case <-shortened:
-	case <-time.After(wait):
-	}
+	ctxtime.SleepOrWake(ctx, wait, shortened)
 	return true
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // Lanes receives what the scans of the lanes find. The scans call it on their own goroutines.
@@ -102,7 +103,7 @@ func (r *reader) scanHeads(ctx context.Context, lanes Lanes) {
 		groups: region{first: lane.FirstGroupLine, end: lane.EndOfLines},
 	}
 	r.heads.note(announced) // a pending reason wakes nothing; see staysEmpty
-	for pause := maxScanRest; r.heads.wait(ctx, pause); {
+	for pause := maxScanRest; ctxtime.SleepOrWake(ctx, pause, r.heads.wake); {
 		if !r.TakesTasks() || simswitch.BreakLines {
 			pause = maxScanRest
 			continue
@@ -123,7 +124,7 @@ func (r *reader) scanHeads(ctx context.Context, lanes Lanes) {
 			pause = pace{max(r.pollInterval(), s.rest), scanRestRatio, maxScanRest}.pauseAfter(took)
 		}
 		forClaims := pace{time.Millisecond, 1, time.Second}.pauseAfter(took) // even a hurried scan leaves the store half of its time
-		clock.Sleep(ctx, forClaims)
+		ctxtime.Sleep(ctx, forClaims)
 		pause -= forClaims
 	}
 }
@@ -278,10 +279,10 @@ func (r *reader) postScanned(ctx context.Context, lanes Lanes, recs []storetype.
 // that task.
 func (r *reader) scanLongLines(ctx context.Context, lanes Lanes) {
 	var nextUrgent, nextRoutine time.Duration
-	for r.deep.pending(lanesMissing) && ctx.Err() == nil || r.deep.wait(ctx, forever) {
+	for r.deep.pending(lanesMissing) && ctx.Err() == nil || ctxtime.SleepOrWake(ctx, forever, r.deep.wake) {
 		r.deep.take(linesListed)
 		if now := r.clock.Now().Mono; r.deep.pending(lanesMissing) {
-			clock.Sleep(ctx, nextUrgent-now)
+			ctxtime.Sleep(ctx, nextUrgent-now)
 		} else if now < nextRoutine {
 			continue
 		}
@@ -309,7 +310,7 @@ func (r *reader) readLongLines(ctx context.Context, lanes Lanes) (entries int, t
 		recs, err := r.next(ctx, &scans[0])
 		if err != nil {
 			lanes.ScanFailed()
-			clock.Sleep(ctx, assign.SweepInterval)
+			ctxtime.Sleep(ctx, assign.SweepInterval)
 			continue
 		}
 		if len(recs) > 0 {
@@ -327,7 +328,7 @@ func (r *reader) readLongLines(ctx context.Context, lanes Lanes) (entries int, t
 		} else if r.Load().TaskBacklog { // a missed task would get only its share of the workers
 			next = pace{time.Millisecond, scanRestRatio, time.Second}
 		}
-		clock.Sleep(ctx, next.pauseAfter(took))
+		ctxtime.Sleep(ctx, next.pauseAfter(took))
 	}
 	return entries, total
 }

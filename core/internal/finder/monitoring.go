@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // monitoringPoll is the pause between two reads of the monitoring jobs, for each page of records.
@@ -25,7 +26,7 @@ func (r *reader) findMonitoringJobs(ctx context.Context) {
 		if slices.ContainsFunc(r.Queues, r.Filter.OnlyMonitors) && r.refreshView() {
 			pages = r.readMonitoringJobs(ctx)
 		}
-		clock.Sleep(ctx, time.Duration(max(pages, 1))*monitoringPoll)
+		ctxtime.Sleep(ctx, time.Duration(max(pages, 1))*monitoringPoll)
 	}
 }
 

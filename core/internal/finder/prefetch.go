@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // prefetch reads a queue's entries that are assigned to this pod in each bucket, shortly before the
@@ -27,7 +28,7 @@ func (r *reader) prefetch(ctx context.Context, queue *queueState) {
 			next = bucket // the store's clock may have stepped back
 		}
 		if wait := assign.BucketStart(next) - r.readLead() - now.Store; wait > 0 {
-			clock.Sleep(ctx, min(wait.Duration(), fleet.MaxSleep))
+			ctxtime.Sleep(ctx, min(wait.Duration(), fleet.MaxSleep))
 			continue
 		}
 
@@ -78,7 +79,7 @@ func (r *reader) readBucket(ctx context.Context, queue *queueState, bucket int64
 // The sweep divides a backlog anew every second, and each pod reads all of it. Here the pods divide
 // the stripes once, so that each entry is read and claimed by only one pod.
 func (r *reader) readBacklogs(ctx context.Context, queue *queueState) {
-	for queue.backlog.wait(ctx, forever) {
+	for ctxtime.SleepOrWake(ctx, forever, queue.backlog.wake) {
 		if queue.backlog.take(largeBacklog) && !queue.reading.Load() && r.refreshView() {
 			stripes := r.assigner.Get(assign.Key{Queue: queue.name, IgnoreSticky: true}).PrimaryStripes(r.Sessions.Session().ID)
 			share := shareReader{reader: r, queue: queue}
@@ -153,7 +154,7 @@ func (r *shareReader) awaitClaims(ctx context.Context) bool {
 		case r.queue.waiting.Load() < maxWaitingEntries || !load.Behind:
 			return true
 		}
-		clock.Sleep(ctx, wait)
+		ctxtime.Sleep(ctx, wait)
 	}
 	return false
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -170,7 +171,7 @@ func (r *reader) postWhere(ctx context.Context, recs []storetype.Record, wanted 
 		foundWork = foundWork || hasChores || slices.ContainsFunc(jobs, func(job *Job) bool { return r.Filter.CanRun(job.Spec) })
 		r.OnJobs(jobs)
 		for hasChores && r.Load().DueChores > 2*r.chunk && !r.Load().Suspended && ctx.Err() == nil {
-			clock.Sleep(ctx, throttlePoll)
+			ctxtime.Sleep(ctx, throttlePoll)
 		}
 	}
 	return foundWork

@@ -139,13 +139,3 @@ func (p *pacer) take(r reason) bool { return p.reasons.And(^uint32(r))&uint32(r)
 
 // forever is a pause that only a reason ends.
 const forever = time.Duration(math.MaxInt64)
-
-// wait pauses until the time has passed or the scan is hurried. It returns false if ctx has ended.
-func (p *pacer) wait(ctx context.Context, pause time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(pause):
-	case <-p.wake:
-	}
-	return ctx.Err() == nil
-}

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -80,9 +81,9 @@ func (r *reader) sweep(ctx context.Context) {
 	margin := 2 * clock.FromDuration(assign.SweepInterval)
 	for nextIdleCheck := time.Duration(0); ctx.Err() == nil; {
 		if now := r.clock.Now(); !r.idle.sleep(ctx, now, margin, nextIdleCheck-now.Mono) {
-			clock.Sleep(ctx, assign.SweepInterval)
+			ctxtime.Sleep(ctx, assign.SweepInterval)
 			if r.Load().Overload {
-				clock.Sleep(ctx, sweepBackoff-assign.SweepInterval)
+				ctxtime.Sleep(ctx, sweepBackoff-assign.SweepInterval)
 			}
 		}
 		if !r.refreshView() {

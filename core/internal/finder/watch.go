@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/topic"
 	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
@@ -30,7 +30,7 @@ func (f *Finder) watch(ctx context.Context) {
 		watches.Go(func() { f.subscribe(watching) })
 		filter, needed = f.nextFilter(ctx, filter, needed)
 		watches.Go(func() {
-			clock.Sleep(ctx, watchOverlap)
+			ctxtime.Sleep(ctx, watchOverlap)
 			stop()
 		})
 	}
@@ -58,7 +58,7 @@ func (f *Finder) subscribe(ctx context.Context) {
 		reread.Stop()
 		if err != nil {
 			f.Monitor.Failed(err)
-			clock.Sleep(ctx, time.Second)
+			ctxtime.Sleep(ctx, time.Second)
 		}
 	}
 }

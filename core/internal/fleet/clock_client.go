@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // If the store has no clock, a client estimates the time from the pods' heartbeats.
@@ -48,7 +49,7 @@ func (c *ClockPoller) Poll(ctx context.Context, store storeio.Store, own *clock.
 			c.polledAt.Store(max(1, int64(now.Mono)))
 			return nil
 		}
-		clock.Sleep(ctx, clockPollInterval)
+		ctxtime.Sleep(ctx, clockPollInterval)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -120,7 +121,7 @@ func (m *SessionManager) Run(ctx context.Context) error {
 				return err
 			}
 			m.OnStoreError(fmt.Errorf("open session: %w", err))
-			clock.Sleep(ctx, openBackoff)
+			ctxtime.Sleep(ctx, openBackoff)
 			continue
 		}
 		if err := m.heartbeatLoop(ctx); err != nil {

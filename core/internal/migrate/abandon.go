@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // Abandon makes the store work on its own, and returns the number of jobs that it took back.
@@ -33,7 +33,7 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		clock.Sleep(ctx, storeio.MoveSettle) // a running migration stops
+		ctxtime.Sleep(ctx, storeio.MoveSettle) // a running migration stops
 	}
 
 	e.fenceUntilEnded(move)
@@ -49,7 +49,7 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 	}
 
 	if move.Evacuating() {
-		clock.Sleep(ctx, storeio.MoveSettle) // a running evacuation stops
+		ctxtime.Sleep(ctx, storeio.MoveSettle) // a running evacuation stops
 		jobs, err = e.takeEscrow(ctx, move)
 		if err != nil {
 			return jobs, err

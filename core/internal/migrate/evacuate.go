@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // An evacuation moves the records of an unfinished migration back from a store that accepts only
@@ -67,7 +68,7 @@ func (m *migrator) evacuate(ctx context.Context, id clock.Micros) (finished bool
 		if err := progress.report(ctx); err != nil {
 			return false, err
 		}
-		clock.Sleep(ctx, sessionPoll)
+		ctxtime.Sleep(ctx, sessionPoll)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // finish marks an incoming move as finished and tidies the store. calendars holds the calendars
@@ -41,7 +42,7 @@ func (e *endpoint) finish(ctx context.Context, id clock.Micros, calendars map[st
 		return err
 	}
 
-	clock.Sleep(ctx, storeio.MoveSettle-(e.now()-finished.Finished).Duration()) // clients may still create waiting jobs
+	ctxtime.Sleep(ctx, storeio.MoveSettle-(e.now()-finished.Finished).Duration()) // clients may still create waiting jobs
 	if err := e.releaseAll(ctx, id); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -239,7 +240,7 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	defer cancel()
 	defer context.AfterFunc(parent, func() {
-		clock.Sleep(ctx, interruptGrace)
+		ctxtime.Sleep(ctx, interruptGrace)
 		cancel()
 	})()
 

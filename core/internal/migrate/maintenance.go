@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/holdscope"
 )
 
@@ -148,7 +149,7 @@ func (e *endpoint) awaitObeyed(ctx context.Context, unconfirmed func(*fleet.Peer
 		if !slices.ContainsFunc(pods, unconfirmed) {
 			break
 		}
-		clock.Sleep(ctx, migrationRound)
+		ctxtime.Sleep(ctx, migrationRound)
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // Run checks both stores, and then moves everything from the source to the target. It always
@@ -123,7 +124,7 @@ func (m *migrator) attach(ctx context.Context, move *meta.Move) (err error) {
 	if target, err := m.to.readMove(ctx); err != nil || !target.Evacuating() {
 		return err
 	}
-	clock.Sleep(ctx, storeio.MoveSettle) // reads then reflect the deletions of an earlier migrator
+	ctxtime.Sleep(ctx, storeio.MoveSettle) // reads then reflect the deletions of an earlier migrator
 	return m.collectAll(ctx)
 }
 
@@ -132,7 +133,7 @@ func (m *migrator) moveShared(ctx context.Context) error {
 	if m.move.Shared != 0 {
 		return nil
 	}
-	clock.Sleep(ctx, storeio.MoveSettle)
+	ctxtime.Sleep(ctx, storeio.MoveSettle)
 	for page, err := range m.from.sharedPages(ctx) {
 		if err != nil {
 			return err
@@ -212,7 +213,7 @@ func (m *migrator) close(ctx context.Context, r *rounds) error {
 	}
 
 	for found := 1; found > 0; {
-		clock.Sleep(ctx, storeio.MoveSettle)
+		ctxtime.Sleep(ctx, storeio.MoveSettle)
 		var err error
 		found, err = m.scan(ctx, storetype.ListQuery{Prefix: keyspace.JobPrefix}, m.verify)
 		if err != nil {

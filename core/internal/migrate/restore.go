@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // Restore writes the items of a dump to the store.
@@ -77,7 +78,7 @@ func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, err
 	if err := r.conclude(ctx); err != nil {
 		return err
 	}
-	clock.Sleep(ctx, storeio.MoveSettle) // see migrator.close
+	ctxtime.Sleep(ctx, storeio.MoveSettle) // see migrator.close
 
 	// After the finish, a pod could release a waiting job first, and its skips would go unreported.
 	if err := e.releaseAll(ctx, move.ID); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
@@ -83,7 +84,7 @@ func (r *restorer) replaceMove(ctx context.Context, e *endpoint, old *meta.Move)
 	if err := e.startMove(ctx, old.IDOrZero(), move); err != nil {
 		return nil, err
 	}
-	clock.Sleep(ctx, storeio.MoveSettle) // pods must know that a missing downstream job may still arrive
+	ctxtime.Sleep(ctx, storeio.MoveSettle) // pods must know that a missing downstream job may still arrive
 	return move, ctx.Err()
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // rounds does the part of a migration that cannot wait for the scan. Each round moves the jobs that
@@ -44,7 +45,7 @@ func (r *rounds) run(ctx context.Context) error {
 		if err := r.round(ctx); err != nil {
 			return err
 		}
-		clock.Sleep(ctx, migrationRound-(r.clock.Now().Mono-began))
+		ctxtime.Sleep(ctx, migrationRound-(r.clock.Now().Mono-began))
 	}
 	return ctx.Err()
 }

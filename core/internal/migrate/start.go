@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // start records a move in both stores, and returns the source's record. The target comes first, so
@@ -140,7 +140,7 @@ func (m *migrator) windUp(ctx context.Context, move *meta.Move, resolve func(con
 		return err
 	}
 
-	clock.Sleep(ctx, storeio.MoveSettle)
+	ctxtime.Sleep(ctx, storeio.MoveSettle)
 	err = inParallel(ctx, transferWorkers, m.from.allPages(ctx), func(ctx context.Context, page []storetype.Record) error {
 		sealed := map[int]storetype.Record{}
 		err := m.from.updateRecords(ctx, page, func(i int, rec *storetype.Record) (*storetype.Op, error) {

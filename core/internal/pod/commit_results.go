@@ -9,12 +9,12 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/failover"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // handleResults processes the store's response to a batch.
@@ -211,8 +211,8 @@ func (pod *Pod) truncateOutputs(err error, now clock.Reading, jobs ...*heldJob) 
 		job.refusals = min(job.refusals+1, terseAfterRefusals)
 		for i := range job.events {
 			event := &job.events[i]
-			event.Text = format.FirstBytes(event.Text, maxTextWhenFull)
-			event.Output = format.LastBytes(event.Output, maxTextWhenFull)
+			event.Text = cliptext.Head(event.Text, maxTextWhenFull)
+			event.Output = cliptext.Tail(event.Output, maxTextWhenFull)
 		}
 	}
 	if pod.commits.fullReportedAt == 0 || now.Mono-pod.commits.fullReportedAt >= time.Minute {

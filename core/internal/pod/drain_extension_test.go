@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/shutdown"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -49,7 +49,7 @@ func TestShutdownFinishesOrRepeatsARun(t *testing.T) {
 				c.Must(err)
 				first.Handle("work", func(ctx context.Context, _ core.Run) error {
 					c.Start(core.Options{Name: "second"}, nil)
-					clock.Sleep(ctx, length)
+					ctxtime.Sleep(ctx, length)
 					return context.Cause(ctx)
 				})
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

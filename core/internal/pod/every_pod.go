@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/outbox"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // everyPod tracks the runs of every-pod jobs that other pods assign to this one (R26).
@@ -83,7 +84,7 @@ func (e *everyPod) watchRollouts(id string) {
 	e.loop.Go(func(ctx context.Context) {
 		defer e.rollouts.Delete(id)
 		for done := false; !done && ctx.Err() == nil; {
-			clock.Sleep(ctx, ttl/2)
+			ctxtime.Sleep(ctx, ttl/2)
 			call, cancel := context.WithTimeout(ctx, ttl)
 			reply, err := e.request(call, outbox.Request{Verb: "wake", Job: id, Event: step.Event{Type: step.EventWake}})
 			done = err == nil && len(reply.Before.Rollouts) == 0

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
@@ -44,11 +44,11 @@ func (s *contest) run(t *testing.T) {
 		c.StartWith(store, options, func(ctx context.Context, run core.Run) error {
 			switch {
 			case run.Job == core.TaskID("work", "first"):
-				clock.Sleep(ctx, time.Until(fire.Add(s.taskEnd)))
+				ctxtime.Sleep(ctx, time.Until(fire.Add(s.taskEnd)))
 			case run.Job != "job":
 				<-ctx.Done()
 			case run.Fire.Equal(previous):
-				clock.Sleep(t.Context(), time.Until(fire.Add(s.previousEnd))) // ignores a replacement
+				ctxtime.Sleep(t.Context(), time.Until(fire.Add(s.previousEnd))) // ignores a replacement
 			}
 			return nil
 		})
@@ -129,7 +129,7 @@ func TestBackfillKeepsItsWorkerBetweenRuns(t *testing.T) {
 		clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 			store := connect(c, slowWrites(contestWrite))
 			c.StartWith(store, core.Options{Concurrency: 1}, func(ctx context.Context, _ core.Run) error {
-				clock.Sleep(ctx, runTime)
+				ctxtime.Sleep(ctx, runTime)
 				return nil
 			})
 			c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.Every(time.Hour)})
@@ -148,7 +148,7 @@ func TestBackfillKeepsItsWorkerBetweenRuns(t *testing.T) {
 func slowJob(slow *atomic.Bool, delay time.Duration, failure error) faultstore.Rule {
 	return faultstore.Rule{Methods: faultstore.Apply, While: slow, After: func(call *faultstore.Call) {
 		if i := slices.Index(call.Keys, "job/job"); i >= 0 && call.Err == nil {
-			if clock.Sleep(call.Ctx, delay); failure != nil {
+			if ctxtime.Sleep(call.Ctx, delay); failure != nil {
 				call.Results[i] = core.Result{Err: failure}
 			}
 		}

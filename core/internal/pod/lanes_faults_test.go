@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
@@ -29,7 +29,7 @@ func reportGaps(deaf *atomic.Bool) faultstore.Rule {
 
 // slowIndex delays a read of the due index for each entry that it returns.
 func slowIndex(perEntry time.Duration) faultstore.Rule {
-	return faultstore.Rule{Methods: faultstore.Due, After: func(call *faultstore.Call) { clock.Sleep(call.Ctx, time.Duration(len(call.Records))*perEntry) }}
+	return faultstore.Rule{Methods: faultstore.Due, After: func(call *faultstore.Call) { ctxtime.Sleep(call.Ctx, time.Duration(len(call.Records))*perEntry) }}
 }
 
 func inStripeZero(key string) bool {

@@ -12,16 +12,16 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // tasksTake returns a handler that needs d for a task and no time for a job.
 func tasksTake(d time.Duration) core.Handler {
 	return func(ctx context.Context, run core.Run) error {
 		if strings.Contains(run.Job, "~") {
-			clock.Sleep(ctx, d)
+			ctxtime.Sleep(ctx, d)
 		}
 		return ctx.Err()
 	}

@@ -7,14 +7,14 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // slowHeartbeats applies each heartbeat at once, and delays the response.
 var slowHeartbeats = faultstore.Rule{Methods: faultstore.RenewSession, After: func(call *faultstore.Call) {
-	if clock.Sleep(call.Ctx, 900*time.Millisecond); call.Ctx.Err() != nil {
+	if ctxtime.Sleep(call.Ctx, 900*time.Millisecond); call.Ctx.Err() != nil {
 		call.Err = core.ErrUncertain
 	}
 }}

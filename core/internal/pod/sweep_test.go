@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
@@ -140,7 +140,7 @@ func hangingStore(c *clustertest.Cluster, from, to time.Time) core.Store {
 		if call.Method != faultstore.Apply {
 			wait = min(wait, 3*time.Second)
 		}
-		clock.Sleep(call.Ctx, wait)
+		ctxtime.Sleep(call.Ctx, wait)
 		if call.Err = context.Cause(call.Ctx); call.Err == nil && time.Now().Before(to) {
 			call.Err = errUnreachable
 		}

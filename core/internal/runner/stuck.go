@@ -10,9 +10,9 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/report"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 const (
@@ -127,7 +127,7 @@ func stackOf(profile, claim string) string {
 	if len(own)+len(started) == 0 {
 		return "an unknown place"
 	}
-	return format.FirstBytes(strings.Join(append(own, started...), "\n"), maxStackBytes)
+	return cliptext.Head(strings.Join(append(own, started...), "\n"), maxStackBytes)
 }
 
 // framesOf returns the function and the source line of each frame above those of the pod.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 const (
@@ -114,8 +114,8 @@ func RecordOp(rec storetype.Record, spec *jobdef.Spec, effects *Effects, pod fun
 // whether anything was removed.
 func (o *Outcome) brief() (b Outcome, truncated bool) {
 	b = *o
-	b.Reason = format.FirstBytes(o.Reason, maxBriefText)
-	b.Error = format.FirstBytes(o.Error, maxBriefText)
+	b.Reason = cliptext.Head(o.Reason, maxBriefText)
+	b.Error = cliptext.Head(o.Error, maxBriefText)
 	b.Output = ""
 	b.Wrote = 0
 	b.Attempts = nil

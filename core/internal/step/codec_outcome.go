@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // MaxOutput is the maximum number of bytes of handler output that are stored with an outcome.
@@ -60,7 +61,7 @@ func encodeOutcome(o *Outcome) []byte {
 		if e.Output == "" {
 			e.Attempts = e.Attempts[1:]
 		}
-		e.Output = format.LastBytes(e.Output, len(e.Output)/2)
+		e.Output = cliptext.Tail(e.Output, len(e.Output)/2)
 		b = format.MarshalPlain(&e)
 	}
 	return b
@@ -95,9 +96,9 @@ func outcomeToJSON(o *Outcome) outcomeJSON {
 		Session:  o.Session,
 		Started:  clock.InstantText(o.Started),
 		Ended:    clock.InstantText(o.Ended),
-		Reason:   format.FirstBytes(o.Reason, maxError),
-		Error:    format.FirstBytes(o.Error, maxError),
-		Output:   format.LastBytes(o.Output, MaxOutput),
+		Reason:   cliptext.Head(o.Reason, maxError),
+		Error:    cliptext.Head(o.Error, maxError),
+		Output:   cliptext.Tail(o.Output, MaxOutput),
 		Wrote:    o.Wrote,
 		Queue:    o.Queue,
 		Group:    o.Group,

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // A LatestFailure describes the latest failed run in a [PodFailure] or an [IrregularFailure].
@@ -88,7 +88,7 @@ func (s *stepper) latestFailureAfter(old *LatestFailure, ended *EndedRun) Latest
 		Attempt:        ended.Run.Attempt,
 		Session:        ended.Session,
 		End:            ended.End,
-		Error:          format.FirstBytes(ended.Error, maxBriefText),
+		Error:          cliptext.Head(ended.Error, maxBriefText),
 		FailedTriggers: s.failedTriggersWith(old, triggerOf(ended.Run.Fire)),
 	}
 }

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // finish applies the result of a handler. The result is accepted if its claim is still in the
@@ -169,8 +169,8 @@ func (s *stepper) scheduleRetry(i int, attempt PastAttempt, due clock.Micros, re
 }
 
 func (t *PastAttempt) shorten(n int) {
-	t.Error = format.FirstBytes(t.Error, n)
-	t.Output = format.LastBytes(t.Output, n)
+	t.Error = cliptext.Head(t.Error, n)
+	t.Output = cliptext.Tail(t.Output, n)
 }
 
 // trimPastAttempts drops the oldest past attempts until the rest fit in pastAttemptsBytes. If

@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 const (
@@ -61,7 +61,7 @@ func (state *State) fit() {
 		return
 	}
 	for i := range state.Runs {
-		state.Runs[i].Cancel = format.FirstBytes(state.Runs[i].Cancel, shortCancel)
+		state.Runs[i].Cancel = cliptext.Head(state.Runs[i].Cancel, shortCancel)
 	}
 	for len(state.Recent) > 1 && state.oversized() {
 		state.dropOldest(len(state.Recent) / 2)

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // Progress is the part of a job's state that determines which fire times still have to run.
@@ -108,7 +108,7 @@ func (s *stepper) restoreProgress(next *jobdef.Spec, progress *Progress) {
 		active.Ranges = append(active.Ranges, skipRange{
 			From:    clock.FromTime(r.From),
 			Through: clock.FromTime(r.Through),
-			Reason:  format.FirstBytes(r.Reason, validate.MaxName),
+			Reason:  cliptext.Head(r.Reason, validate.MaxName),
 		})
 	}
 	s.state.Skips = &active

@@ -3,8 +3,8 @@ package step
 import (
 	"cmp"
 
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 	"github.com/belfry-io/belfry/internal/base/jobsyntax"
 )
 
@@ -33,7 +33,7 @@ func (s *stepper) takeOver() {
 		out := s.env.Outputs[r.Token]
 		s.effects.Recovered = append(s.effects.Recovered, r.Token)
 		renewed := min(r.Due-s.env.TTL, s.env.Now) // the last time that the handler is known to have run
-		s.recover(i, why, &RunResult{At: renewed, Output: format.ValidText(out.Text), Wrote: out.Wrote})
+		s.recover(i, why, &RunResult{At: renewed, Output: cliptext.Valid(out.Text), Wrote: out.Wrote})
 	}
 }
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // A skip request is stored as a time range. When the cursor reaches the range, all fire times in
@@ -156,7 +156,7 @@ func (s *stepper) addSkipRange(event *Event, span skipRange) bool {
 			Remedy:  "pause the job instead",
 		}
 	}
-	span.Reason = format.FirstBytes(span.Reason, validate.MaxName)
+	span.Reason = cliptext.Head(span.Reason, validate.MaxName)
 	active.Ranges = append(active.Ranges, span)
 	s.state.Skips = &active
 	return true

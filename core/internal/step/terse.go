@@ -3,9 +3,9 @@ package step
 import (
 	"slices"
 
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // A task's results can be many times its size, so a backlog that fits in a store could exhaust the
@@ -38,7 +38,7 @@ func terseHistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session str
 	outcomes = slices.Clone(outcomes)
 	for i := range outcomes {
 		o := &outcomes[i]
-		o.Error = format.FirstBytes(o.Error, maxBriefText)
+		o.Error = cliptext.Head(o.Error, maxBriefText)
 		o.Output = ""
 		o.Run.PastAttempts = nil
 	}

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // Limits of a Conn.
@@ -47,7 +47,7 @@ func (c *Client) Persistent() *Conn { return &Conn{Client: c, persistent: true} 
 func (c *Conn) Retry(ctx context.Context, call func(context.Context) error) error {
 	began := c.Client.Clock.Now().Mono
 	var err error
-	for range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
+	for range ctxtime.Backoff(ctx, 10*time.Millisecond, time.Second) {
 		err = c.callOnce(ctx, call)
 		if err == nil || c.givesUp(err, c.Client.Clock.Now().Mono-began) {
 			return err

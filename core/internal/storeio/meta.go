@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
@@ -135,7 +136,7 @@ func (c *Client) SettingsWithin(ctx context.Context, age time.Duration) (meta.Se
 // begins MoveSettle after any later change of the metadata will find that write. An error matches
 // ErrUncertain.
 func (c *Client) SettingsAfterWrite(ctx context.Context) (settings meta.Settings, err error) {
-	for range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
+	for range ctxtime.Backoff(ctx, 10*time.Millisecond, time.Second) {
 		settings, err = c.SettingsWithin(ctx, moveTrust)
 		if err == nil || errors.Is(err, errs.ErrClosed) {
 			break

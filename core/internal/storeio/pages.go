@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // A ReadFunc reads one page, as Store.List, Store.Log and Store.Due do. A caller can wrap such a
@@ -146,7 +147,7 @@ func (c *Client) CountIndexed(ctx context.Context, q storetype.DueQuery, limit i
 // result fails only if its context ends or the store is closed.
 func UntilAnswered[Query any](read ReadFunc[Query, storetype.Record], timeout, interval time.Duration) ReadFunc[Query, storetype.Record] {
 	return func(ctx context.Context, q Query) ([]storetype.Record, error) {
-		for range clock.Backoff(ctx, interval, interval) {
+		for range ctxtime.Backoff(ctx, interval, interval) {
 			call, cancel := context.WithTimeout(ctx, timeout)
 			recs, err := read(call, q)
 			cancel()

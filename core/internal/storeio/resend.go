@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // Resolve sends op and resends it until the result is definite or ctx is done. It also gives up if
@@ -26,7 +26,7 @@ type SendFunc func(context.Context, *storetype.Op) (storetype.Result, error)
 // SendUntilDefinite is like [Client.Resolve], but calls send for each transmission.
 func SendUntilDefinite(ctx context.Context, op *storetype.Op, send SendFunc) (storetype.Result, error) {
 	var lost error // set if a response was lost, so the operation may still be applied
-	for range clock.Backoff(ctx, 10*time.Millisecond, time.Second) {
+	for range ctxtime.Backoff(ctx, 10*time.Millisecond, time.Second) {
 		r, err := send(ctx, op)
 		switch {
 		case err == nil && !errors.Is(r.Err, errs.ErrUncertain):

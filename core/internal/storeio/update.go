@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // An Update describes a read-modify-write of some records.
@@ -80,7 +80,7 @@ func (c *Conn) Update(ctx context.Context, u Update) error {
 		}
 	}
 	run := newUpdater(c, u)
-	for range clock.Backoff(ctx, time.Millisecond, 100*time.Millisecond) {
+	for range ctxtime.Backoff(ctx, time.Millisecond, 100*time.Millisecond) {
 		if err := run.attempt(ctx); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -44,6 +45,24 @@ func RedirectTarget(resp *http.Response) string {
 		return ""
 	}
 	return Display(target)
+}
+
+// RetryAfter returns the delay that a response's Retry-After header requests, in the range from 0
+// to limit. It returns false unless the header holds a number of seconds or an HTTP date. A date is
+// compared with the response's Date header, because the server's clock may differ, or else with now.
+func RetryAfter(h http.Header, now time.Time, limit time.Duration) (time.Duration, bool) {
+	value := h.Get("Retry-After")
+	if seconds, err := strconv.ParseFloat(value, 64); err == nil && seconds >= 0 {
+		return time.Duration(min(seconds, limit.Seconds()) * float64(time.Second)), true
+	}
+	until, err := http.ParseTime(value)
+	if err != nil {
+		return 0, false
+	}
+	if date, err := http.ParseTime(h.Get("Date")); err == nil {
+		now = date
+	}
+	return max(0, min(until.Sub(now), limit)), true
 }
 
 // Display formats u without the user info, query and fragment, which may contain secrets.

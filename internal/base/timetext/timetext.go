@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 )
 
 // An Error describes invalid input and how to correct it.
@@ -136,11 +138,5 @@ func (r Reader) date(w *wall, zone *time.Location) {
 	}
 }
 
-// Clip truncates text to 40 bytes, followed by "...", for quoting in an error message.
-func Clip(text string) string {
-	const limit = 40
-	if len(text) <= limit {
-		return text
-	}
-	return strings.ToValidUTF8(text[:limit], "") + "..."
-}
+// Clip shortens text for quoting in an error message.
+func Clip(text string) string { return cliptext.Excerpt(text, 40) }

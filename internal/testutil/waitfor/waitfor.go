@@ -13,6 +13,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // Limit is how long a test waits before it reports a hang. Use it also for a context or a network
@@ -68,15 +70,11 @@ func Value[T any](t testing.TB, description string, c <-chan T) T {
 func Poll(ctx context.Context, try func() error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, Limit, fmt.Errorf("timed out after %v", Limit))
 	defer cancel()
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		err := try()
-		if err == nil {
+	var err error
+	for range ctxtime.Backoff(ctx, firstPause, longestPause) {
+		if err = try(); err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		case <-time.After(pause):
-		}
 	}
+	return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 }

@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -78,11 +80,11 @@ func (m *Mux) Close() error {
 }
 
 func (m *Mux) accept() {
-	pause := time.Duration(0)
+	failures := 0
 	for {
 		c, err := m.listener.Accept()
 		if err == nil {
-			pause = 0
+			failures = 0
 			m.startHandshake(c)
 			continue
 		}
@@ -90,12 +92,12 @@ func (m *Mux) accept() {
 			return
 		}
 		// The likely cause is a temporary lack of file descriptors, so back off and retry.
-		pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 		m.logRejection(m.listener.Addr(), fmt.Errorf("accept: %w", err))
 		select {
-		case <-time.After(pause):
+		case <-time.After(ctxtime.Delay(5*time.Millisecond, time.Second, failures)):
 		case <-m.done:
 		}
+		failures++
 	}
 }
 
