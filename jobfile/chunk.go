@@ -2,7 +2,6 @@ package jobfile
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -61,17 +60,12 @@ func (c *chunk) parse() ([]*node, error) {
 // parsePadded parses the chunk with empty lines before and after the header.
 func (c *chunk) parsePadded(before, after int) ([]*node, []error) {
 	newline := []byte("\n")
-	// The byte-order mark prevents ReadAll from guessing the encoding again.
-	text := slices.Concat([]byte(byteOrderMark), bytes.Repeat(newline, before), c.header, bytes.Repeat(newline, after), c.body)
+	text := slices.Concat(bytes.Repeat(newline, before), c.header, bytes.Repeat(newline, after), c.body)
 	if c.more {
 		text = append(text, c.closer...)
 	}
-	text, err := textfile.ReadAll(bytes.NewReader(text), int64(len(text)))
-	if noText, ok := errors.AsType[*textfile.NoTextError](err); ok {
-		return nil, []error{&lineError{noText.Line, fmt.Sprintf("the line %s; %s", noText.Problem, noText.Remedy())}}
-	}
-	if err != nil {
-		return nil, []error{&lineError{c.line, err.Error()}}
+	if noText := textfile.Check(text); noText != nil {
+		return nil, []error{&lineError{noText.Line, fmt.Sprintf("the line %s; %s", noText.Problem, noText.Remedy)}}
 	}
 	if c.json {
 		return parse(".json", text)

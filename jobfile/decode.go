@@ -75,7 +75,7 @@ func Read(name string, r io.Reader) (*File, error) {
 		return nil, d.err()
 	}
 	if noText, ok := errors.AsType[*textfile.NoTextError](err); ok {
-		d.add(noText.Line, "", "the line %s; %s", noText.Problem, noText.Remedy())
+		d.add(noText.Line, "", "the line %s; %s", noText.Problem, noText.Remedy)
 		return nil, d.err()
 	}
 	if err != nil {

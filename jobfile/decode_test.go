@@ -265,7 +265,7 @@ func TestBrokenFiles(t *testing.T) {
 		{"jobs is no list", "f.yaml", "jobs: {id: a}\n", "f.yaml:1: jobs is an object, not a list of jobs"},
 		{"beside jobs", "f.yaml", "defaults: {}\njobs: []\n", `f.yaml:1: unknown top-level field "defaults"`},
 		{"misspelt jobs", "f.yaml", "job:\n- id: a\n", `f.yaml:1: unknown field "job"; did you mean "jobs"?`},
-		{"not utf-8", "f.yaml", "jobs:\n- id: \xff\n", "f.yaml:2: the line is not UTF-8 and may be in another encoding, such as Windows-1252; save the file as UTF-8"},
+		{"not utf-8", "f.yaml", "jobs:\n- id: \xff\n", "f.yaml:2: the line is not UTF-8; save the file as UTF-8"},
 		{"octal", "f.yaml", "schedule: every 5s\nid: a\npayload: 0644\n", "f.yaml:3: 0644 is ambiguous because it could be octal or decimal"},
 		{"infinite", "f.yaml", "schedule: every 5s\nid: a\npayload: .inf\n", "f.yaml:3: .inf cannot be represented in JSON"},
 		{"a tag", "f.yaml", "schedule: every 5s\nid: a\npayload: !!binary AAH/\n", "f.yaml:3: the tag !!binary is not supported"},

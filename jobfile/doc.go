@@ -24,7 +24,7 @@
 //
 // # Encodings and limits
 //
-// A file can be in UTF-8 or UTF-16, and YAML can have several documents.
+// A file can be in UTF-8, or in UTF-16 with a byte-order mark. YAML can have several documents.
 //
 // [OpenStream] streams a large file by parsing it in parts. These limits apply to each part, or to the whole
 // file if it is not streamed:

@@ -19,8 +19,6 @@ const (
 
 	// maxPiece is the length at which a long line is read in pieces.
 	maxPiece = 32 << 10
-
-	byteOrderMark = "\ufeff"
 )
 
 // A splitter cuts a job file into chunks between two jobs or two documents. It only guesses where
@@ -61,15 +59,18 @@ const (
 func split(name string, r io.Reader, size int, emit func(*chunk) error) error {
 	s := &splitter{size: size, emit: emit, next: 1}
 	s.line, s.json = 1, strings.HasSuffix(strings.ToLower(name), ".json")
-	pieces := bufio.NewScanner(textfile.Reader(r))
-	pieces.Split(scanPiece)
-	for pieces.Scan() {
-		if err := s.read(pieces.Bytes()); err != nil {
+	pieces := bufio.NewReaderSize(textfile.Reader(r), maxPiece)
+	for {
+		piece, err := pieces.ReadSlice('\n')
+		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, bufio.ErrBufferFull) {
+			return fmt.Errorf("cannot read the job file %s: %w", name, err)
+		}
+		if len(piece) == 0 {
+			break
+		}
+		if err := s.read(piece); err != nil {
 			return err
 		}
-	}
-	if err := pieces.Err(); err != nil {
-		return fmt.Errorf("cannot read the job file %s: %w", name, err)
 	}
 	if s.exports > 0 {
 		return &splitError{problems: []error{&lineError{0, incompleteExport}}, final: true}
@@ -77,27 +78,8 @@ func split(name string, r io.Reader, size int, emit func(*chunk) error) error {
 	return s.cut(len(s.body))
 }
 
-// scanPiece is a [bufio.SplitFunc] that returns a line with the ending "\n", or a piece of a long line.
-func scanPiece(data []byte, atEOF bool) (advance int, piece []byte, err error) {
-	switch i := bytes.IndexAny(data, "\r\n"); {
-	case i < 0 && len(data) > 0 && (atEOF || len(data) >= maxPiece):
-		return len(data), data, nil
-	case i < 0, data[i] == '\r' && i+1 == len(data) && !atEOF:
-		return 0, nil, nil
-	case bytes.HasPrefix(data[i:], []byte("\r\n")):
-		data[i] = '\n'
-		return i + len("\r\n"), data[:i+1], nil
-	default:
-		data[i] = '\n'
-		return i + 1, data[:i+1], nil
-	}
-}
-
 func (s *splitter) read(piece []byte) (err error) {
 	if !s.midLine {
-		if s.next > 1 { // concatenated files
-			piece = bytes.TrimPrefix(piece, []byte(byteOrderMark))
-		}
 		s.exports.read(piece)
 	}
 	if text := bytes.TrimLeft(piece, " \t\n"); !s.detected && len(text) > 0 {

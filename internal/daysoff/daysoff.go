@@ -112,17 +112,19 @@ func Read(ctx context.Context, name string, r io.Reader, o Options) (*File, erro
 	if err != nil {
 		return nil, err
 	}
-	text, err := io.ReadAll(io.LimitReader(textfile.Reader(r), MaxLength+1))
-	if err == nil && len(text) > MaxLength {
-		err = &textfile.TooLargeError{Limit: MaxLength}
-	}
+	text, err := textfile.ReadUnchecked(r, MaxLength)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
-	if isICal(text) { // line folding can split a UTF-8 sequence, so the text is validated later
+	// Invalid bytes are judged later, because they may be in a name or in a folded iCalendar line.
+	if noText := textfile.Check(bytes.ToValidUTF8(text, []byte("?"))); noText != nil {
+		return nil, b.encodingError(noText)
+	}
+	if isICal(text) {
 		b.readEvents(text, o.Now)
-	} else if err := b.readList(text); err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
+	} else {
+		b.readList(string(text))
+		b.checkListEncoding(text)
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
@@ -189,6 +191,6 @@ func (b *builder) done() (*File, error) {
 // isICal reports whether text is an iCalendar file rather than a list or a table.
 func isICal(text []byte) bool {
 	const first = "BEGIN:"
-	text = bytes.TrimLeft(text, " \t\r\n")
+	text = bytes.TrimLeft(text, " \t\n")
 	return len(text) >= len(first) && bytes.EqualFold(text[:len(first)], []byte(first))
 }

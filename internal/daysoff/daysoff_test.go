@@ -49,7 +49,6 @@ func TestLists(t *testing.T) {
 		{"all mistakes at once", "25.12. Christmas\n2026-13-01\n2026-12-26..2026-12-24\n", `file:1: "25.12. Christmas" has no date in a known format; write 2026-12-25 or 2026-12-24..2026-12-26, then an optional name
 file:2: "2026-13-01" is not a valid date; write it like 2026-12-25
 file:3: 2026-12-26..2026-12-24 ends before it begins; swap the two dates`},
-		{"in Windows-1252", "2026-12-25 No\xebl\n", "2026-12-25 Noël\n"},
 	} {
 		if got := read(c.text); got != c.want {
 			t.Errorf("%s:\n%s\nwant\n%s", c.name, got, c.want)

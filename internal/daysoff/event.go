@@ -8,7 +8,6 @@ import (
 
 	ics "github.com/arran4/golang-ical"
 
-	"github.com/belfry-io/belfry/internal/base/textfile"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
@@ -67,8 +66,7 @@ func (b *builder) parseProperty(e *event, number int, line string) {
 		return
 	}
 	if !utf8.ValidString(line) {
-		wrong := textfile.NoTextError{}
-		b.reject(e, number, name, name+" is not valid UTF-8", wrong.Remedy())
+		b.reject(e, number, name, name+" is not valid UTF-8", "save the file as UTF-8")
 		return
 	}
 	if !b.spend(number, len(line)*propertyByteCost) {

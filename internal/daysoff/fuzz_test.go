@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // FuzzRead checks that accepted input survives a round trip through the list format, and that
@@ -26,8 +25,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		file, err := Read(t.Context(), "file", strings.NewReader(text), Options{Now: today})
 		if err != nil {
-			_, noText := errors.AsType[*textfile.NoTextError](err)
-			if !noText && !errors.Is(err, core.ErrInvalid) {
+			if !errors.Is(err, core.ErrInvalid) {
 				t.Fatalf("an error of no known kind: %v", err)
 			}
 			return

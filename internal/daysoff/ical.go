@@ -65,14 +65,12 @@ const (
 // contentLines iterates over the unfolded content lines of an iCalendar file, with the line number
 // at which each starts. It unfolds bytes, because a fold can split a UTF-8 sequence.
 func contentLines(text []byte) iter.Seq2[int, string] {
-	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	return func(yield func(int, string) bool) {
 		var whole []byte
 		begun, number := 0, 0
 		for line := range bytes.Lines(text) {
 			number++
-			line = bytes.TrimRight(bytes.TrimPrefix(line, []byte("\ufeff")), "\n\x00\x1a")
+			line = bytes.TrimSuffix(line, []byte("\n"))
 			if len(line) == 0 {
 				continue
 			}

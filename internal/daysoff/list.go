@@ -2,7 +2,6 @@ package daysoff
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"fmt"
 	"regexp"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/cliptext"
-	"github.com/belfry-io/belfry/internal/base/textfile"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
@@ -37,18 +35,8 @@ type listReader struct {
 	slashLayout func() string
 }
 
-func (b *builder) readList(data []byte) error {
-	var err error
-	if !utf8.Valid(data) {
-		b.warn("the file is not UTF-8 (if names look wrong, save it as UTF-8); assumed encoding", "Windows-1252")
-		if data, err = textfile.FromWindows1252(data); err != nil {
-			return err
-		}
-	}
-	if data, err = textfile.ReadAll(bytes.NewReader(data), MaxLength); err != nil {
-		return err
-	}
-	text := strings.ReplaceAll(string(data), "\u00a0", " ")
+func (b *builder) readList(text string) {
+	text = strings.ReplaceAll(text, "\u00a0", " ")
 	l := &listReader{builder: b, line: 1, buffer: bufio.NewReader(nil)}
 	l.slashLayout = sync.OnceValue(func() string { return slashLayout(text) })
 	for rest := text; rest != "" && !b.full(); {
@@ -56,7 +44,6 @@ func (b *builder) readList(data []byte) error {
 		l.line += strings.Count(rest[:n], "\n")
 		rest = rest[n:]
 	}
-	return nil
 }
 
 // spreadsheetError matches a row whose first cell is a failed formula, which is not a comment.
@@ -102,7 +89,7 @@ func (l *listReader) plainLine(line string) bool {
 		l.ambiguousPair(dates, leadingDates.FindString(name))
 	case len(name) > 1 && name[0] == '"' && name[len(name)-1] == '"':
 		l.entry(dates, name[1:len(name)-1], "")
-	case brokenRange.MatchString(name):
+	case brokenRange.MatchString(name), !utf8.ValidString(name) && hidesRangeEnd(name):
 		l.fail(l.line, fmt.Sprintf("%q is not the end of a range", timetext.Clip(name)), "write FIRST..LAST with two whole dates, or quote the name")
 	case !l.rejectsUnknownFlag([]string{name}):
 		l.entry(dates, name, "")

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 const delimiters = "\t;,|"
@@ -31,7 +32,7 @@ type header struct {
 
 // titleKey returns a column's title in lower case and without separators.
 func titleKey(title string) string {
-	words := strings.FieldsFunc(strings.ToLower(title), func(r rune) bool { return strings.ContainsRune(" _-?", r) })
+	words := strings.FieldsFunc(strings.ToLower(title), func(r rune) bool { return strings.ContainsRune(" _-?\uFFFD", r) })
 	return strings.Join(words, "")
 }
 
@@ -171,9 +172,12 @@ func (l *listReader) untitledRow(cells []string) {
 		if strings.HasPrefix(cell, "#") && i > 0 && len(dates) > 0 {
 			break
 		}
-		if isDates(cell) {
+		switch {
+		case isDates(cell):
 			dates = append(dates, cell)
-		} else if cell != "" {
+		case !utf8.ValidString(cell) && hidesDates(cell):
+			l.noDate(cell)
+		case cell != "":
 			names = append(names, cell)
 		}
 	}

@@ -90,7 +90,7 @@ func (b *batchSender) sendFile(ctx context.Context, file *taskFile, in io.Reader
 		}
 		b.pending = append(b.pending, t.task)
 		b.lines = append(b.lines, t.line)
-		b.bytes += len(t.text)
+		b.bytes += t.size
 		if len(b.pending) < rpc.MaxEnqueue && b.bytes < maxPendingBytes {
 			continue
 		}

@@ -2,11 +2,13 @@ package taskcmd
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"unicode/utf8"
+
+	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
 // maxValue bounds the memory for the text of one task. It leaves room for the largest valid task
@@ -15,32 +17,24 @@ const maxValue = 8 << 20
 
 var errLongValue = errors.New("the task is larger than 8 MiB; store its data elsewhere, and put a reference in the payload")
 
+var errOpenArray = errors.New(`the array does not end, so the file may be incomplete; add the missing tasks and "]"`)
+
 // A valueReader reads a sequence of JSON values, or one array of them, and tracks their lines. A
 // value may span several lines, as in the output of jq.
 type valueReader struct {
 	text    io.Reader
-	decoder *json.Decoder
+	decoder *jsontext.Decoder
 	array   bool
-	size    int64     // bytes passed to the decoder
-	lines   lineCount // line endings read from text
-	readErr error     // the text could not be read, so syntax errors are meaningless
-}
-
-// A lineCount counts the line endings that are written to it.
-type lineCount int
-
-// Write implements [io.Writer].
-func (c *lineCount) Write(p []byte) (int, error) {
-	*c += lineCount(bytes.Count(p, []byte("\n")))
-	return len(p), nil
+	size    int64 // bytes read from text
+	lines   int   // line endings read from text
+	readErr error // the text could not be read, so syntax errors are meaningless
 }
 
 func newValueReader(text io.Reader) *valueReader {
 	r := &valueReader{text: text}
-	r.decoder = json.NewDecoder(r)
-	r.array = r.decoder.More() && strings.HasPrefix(r.upcoming(), "[")
-	if r.array {
-		_, _ = r.decoder.Token() // the bracket
+	r.decoder = jsontext.NewDecoder(r, jsontext.AllowDuplicateNames(true)) // decodeTask names the duplicate
+	if r.array = r.decoder.PeekKind() == jsontext.KindBeginArray; r.array {
+		_, _ = r.decoder.ReadToken() // the bracket
 	}
 	return r
 }
@@ -51,62 +45,60 @@ func (r *valueReader) Read(p []byte) (int, error) {
 		return 0, errLongValue
 	}
 	n, err := r.text.Read(p)
-	r.size += int64(n)
-	_, _ = r.lines.Write(p[:n])
+	r.lines += countLines(p[:n])
+	if r.size += int64(n); r.size > maxTaskFile {
+		err = &textfile.TooLargeError{Limit: maxTaskFile}
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		r.readErr = err
 	}
-	return n, err //nolint:wrapcheck // the decoder compares it with io.EOF
+	return n, err
 }
 
-// next returns the next value or a syntax error, with the line on which it starts. It returns io.EOF
-// after the last value.
-func (r *valueReader) next() (value json.RawMessage, line int, err error) {
-	if !r.decoder.More() {
-		line, err = r.end()
-		return nil, line, err
+// next returns the next value or a syntax error, with the line on which it starts. The value is valid
+// until the next call. It returns io.EOF after the last value.
+func (r *valueReader) next() (value jsontext.Value, line int, err error) {
+	closed := r.array && r.decoder.PeekKind() == jsontext.KindEndArray
+	if closed {
+		_, _ = r.decoder.ReadToken() // the bracket
 	}
-	switch err := r.decoder.Decode(&value); {
+	value, err = r.decoder.ReadValue()
+	unread := r.decoder.UnreadBuffer()
+	if err == nil {
+		line = r.lineOf(unread) - countLines(value)
+	} else {
+		unread = bytes.TrimLeft(unread, ", \t\n")
+		line = r.lineOf(unread)
+	}
+	syntax, invalid := errors.AsType[*jsontext.SyntacticError](err)
+	if invalid {
+		r.checkEncoding(syntax.ByteOffset)
+	}
+	switch {
 	case errors.Is(err, errLongValue):
-		return nil, r.upcomingLine(), errLongValue
-	case err != nil && r.array && r.upcomingValue() == "":
-		return nil, r.upcomingLine(), errOpenArray
-	case err != nil:
-		return nil, r.upcomingLine(), fmt.Errorf("invalid JSON: %w; %s", err, objectRemedy)
+		err = errLongValue
+	case closed && !errors.Is(err, io.EOF):
+		err = errors.New("unexpected text after the tasks; " + objectRemedy)
+	case !closed && r.array && err != nil && len(unread) == 0:
+		err = errOpenArray
+	case invalid:
+		err = fmt.Errorf("invalid JSON: %w; %s", syntax.Err, objectRemedy)
 	}
-	var later lineCount
-	_, _ = later.Write(value)
-	_, _ = io.Copy(&later, r.decoder.Buffered())
-	return value, 1 + int(r.lines-later), nil
+	return value, line, err
 }
 
-var errOpenArray = errors.New(`the array does not end, so the file may be incomplete; add the missing tasks and "]"`)
-
-// end checks the text after the last value.
-func (r *valueReader) end() (line int, err error) {
-	if r.array {
-		if _, err := r.decoder.Token(); err != nil {
-			return r.upcomingLine(), errOpenArray
-		}
-		r.decoder.More() // reads up to any further text
+// checkEncoding sets readErr if the character at the offset of a syntax error is not text.
+func (r *valueReader) checkEncoding(offset int64) {
+	unread := r.decoder.UnreadBuffer()
+	rest := unread[min(max(0, offset-r.decoder.InputOffset()), int64(len(unread))):]
+	_, size := utf8.DecodeRune(rest)
+	if noText := textfile.Check(rest[:size]); noText != nil {
+		noText.Line = r.lineOf(rest)
+		r.readErr = noText
 	}
-	line = r.upcomingLine()
-	if _, err := r.decoder.Token(); !errors.Is(err, io.EOF) {
-		return line, errors.New("unexpected text after the tasks; " + objectRemedy)
-	}
-	return line, io.EOF
 }
 
-// upcoming returns the text that the decoder has read ahead.
-func (r *valueReader) upcoming() string {
-	text, _ := io.ReadAll(r.decoder.Buffered())
-	return strings.TrimLeft(string(text), " \t\n")
-}
+// lineOf returns the line on which rest starts, which is the end of the text read so far.
+func (r *valueReader) lineOf(rest []byte) int { return 1 + r.lines - countLines(rest) }
 
-// upcomingValue is like upcoming, but starts after a comma.
-func (r *valueReader) upcomingValue() string { return strings.TrimLeft(r.upcoming(), ", \t\n") }
-
-// upcomingLine returns the line on which the next value starts.
-func (r *valueReader) upcomingLine() int {
-	return 1 + int(r.lines) - strings.Count(r.upcomingValue(), "\n")
-}
+func countLines(text []byte) int { return bytes.Count(text, []byte("\n")) }

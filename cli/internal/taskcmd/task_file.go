@@ -23,15 +23,15 @@ type taskFile struct {
 type taskLine struct {
 	task core.Task
 	err  error
-	line int    // the line on which the task starts
-	text []byte // the task as written in the file
+	line int // the line on which the task starts
+	size int // the length of the task in the file
 }
 
 // tasks iterates over the tasks in the input. It ends after a syntax error, and yields an error only
 // if the input cannot be read as text.
 func (f *taskFile) tasks(in io.Reader) iter.Seq2[taskLine, error] {
 	return func(yield func(taskLine, error) bool) {
-		values := newValueReader(textfile.Stream(in, maxTaskFile))
+		values := newValueReader(textfile.Reader(in))
 		for {
 			value, line, err := values.next()
 			switch {
@@ -45,7 +45,7 @@ func (f *taskFile) tasks(in io.Reader) iter.Seq2[taskLine, error] {
 				return
 			}
 			task, err := f.defaults.decodeTask(value)
-			if !yield(taskLine{task: task, err: err, line: line, text: value}, nil) {
+			if !yield(taskLine{task: task, err: err, line: line, size: len(value)}, nil) {
 				return
 			}
 		}

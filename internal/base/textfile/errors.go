@@ -13,16 +13,14 @@ func (e *TooLargeError) Error() string {
 	return fmt.Sprintf("the input is larger than %d bytes", e.Limit)
 }
 
-// A NoTextError reports a file that cannot be decoded as text.
+// A NoTextError reports a line that is not UTF-8 text.
 type NoTextError struct {
 	Line    int
 	Problem string // completes a sentence that starts with "line N"
+	Remedy  string
 }
 
 // Error returns the line number, the problem and the remedy.
 func (e *NoTextError) Error() string {
-	return fmt.Sprintf("line %d %s; %s", e.Line, e.Problem, e.Remedy())
+	return fmt.Sprintf("line %d %s; %s", e.Line, e.Problem, e.Remedy)
 }
-
-// Remedy returns advice on how to fix the file.
-func (*NoTextError) Remedy() string { return "save the file as UTF-8" }

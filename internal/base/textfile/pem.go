@@ -10,7 +10,7 @@ import (
 const maxPEM = 4 << 20
 
 // PEM reads a file of PEM certificates or keys. Text outside the PEM blocks may use any encoding.
-func PEM(name string) ([]byte, error) { return open(name, maxPEM, read) }
+func PEM(name string) ([]byte, error) { return open(name, maxPEM, ReadUnchecked) }
 
 // KeyPair reads a TLS certificate and its private key from two PEM files.
 func KeyPair(cert, key string) (tls.Certificate, error) {

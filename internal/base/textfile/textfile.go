@@ -1,12 +1,12 @@
 // Package textfile reads text files as saved by common editors, shells and spreadsheets. It accepts
-// UTF-8 and UTF-16, with or without a byte-order mark, and any style of line ending.
+// UTF-8, and UTF-16 with a byte-order mark, with any style of line ending. It never guesses an
+// encoding.
 //
 // Use this package for every user-written file and for standard input, so that all commands accept
 // the same encodings.
 package textfile
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -18,42 +18,28 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Reader returns a reader that converts r to UTF-8 and removes the byte-order mark. It does not
-// validate the text or change line endings. Use it for files that are read and validated line by
-// line.
+// Reader returns a reader of r as UTF-8, with "\n" line endings and without byte-order marks. It
+// does not validate the text, so the caller must use [Check] or a parser that rejects invalid bytes.
 func Reader(r io.Reader) io.Reader {
-	const mark = 2
-	b := bufio.NewReader(r)
-	head, _ := b.Peek(mark) // the first Read returns the error again
-	return transform.NewReader(b, decoder(head))
-}
-
-// decoder selects a decoder from the first two bytes of the input. If there is no byte-order mark,
-// it detects UTF-16 by the zero byte in the first ASCII character, as YAML does.
-func decoder(head []byte) transform.Transformer {
-	if len(head) > 1 {
-		switch {
-		case head[0] == 0 && head[1] != 0:
-			return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder()
-		case head[0] != 0 && head[1] == 0:
-			return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder()
-		}
-	}
-	return unicode.BOMOverride(transform.Nop)
+	return transform.NewReader(r, transform.Chain(unicode.BOMOverride(transform.Nop), lineEndings{}))
 }
 
 // ReadAll reads at most limit bytes of text and returns it as UTF-8 with "\n" line endings. It
 // returns a [*TooLargeError] if the text exceeds the limit, without reading a file whose size
 // already shows that. It returns a [*NoTextError] if the input is not valid text.
 func ReadAll(r io.Reader, limit int64) ([]byte, error) {
-	text, err := read(r, limit)
+	text, err := ReadUnchecked(r, limit)
 	if err != nil {
 		return nil, err
 	}
-	return text, check(text)
+	if invalid := Check(text); invalid != nil {
+		return nil, invalid
+	}
+	return text, nil
 }
 
-func read(r io.Reader, limit int64) ([]byte, error) {
+// ReadUnchecked is like [ReadAll], but does not validate the text.
+func ReadUnchecked(r io.Reader, limit int64) ([]byte, error) {
 	size := int64(0)
 	if f, ok := r.(*os.File); ok {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
@@ -72,44 +58,29 @@ func read(r io.Reader, limit int64) ([]byte, error) {
 	if int64(b.Len()) > limit {
 		return nil, &TooLargeError{limit}
 	}
-	return normalize(b.Bytes()), nil
+	return b.Bytes(), nil
 }
 
-// normalize converts line endings to "\n". It also removes trailing DOS end-of-file markers,
-// trailing NUL padding, and the byte-order marks left inside concatenated files.
-func normalize(text []byte) []byte {
-	text = bytes.TrimRight(text, "\x00\x1a")
-	if bytes.IndexByte(text, '\r') >= 0 {
-		text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-	}
-	if joined := []byte("\n\ufeff"); bytes.Contains(text, joined) {
-		text = bytes.ReplaceAll(text, joined, []byte("\n"))
-	}
-	return text
-}
-
-// check returns a [*NoTextError] if text contains a NUL character or invalid UTF-8.
-func check(text []byte) error {
-	at, problem := bytes.IndexByte(text, 0), "has a NUL character, so the file may mix encodings"
-	if !utf8.Valid(text) {
-		at, problem = len(validPrefix(text)), "is not UTF-8 and may be in another encoding, such as Windows-1252"
-	}
-	if at < 0 {
-		return nil
-	}
-	return &NoTextError{Line: 1 + bytes.Count(text[:at], []byte("\n")), Problem: problem}
-}
-
-func validPrefix(text []byte) []byte {
-	for i := 0; i < len(text); {
-		r, size := utf8.DecodeRune(text[i:])
-		if r == utf8.RuneError && size == 1 {
-			return text[:i]
+// Check returns the first problem of text, or nil if it has none. It looks for NUL characters first,
+// because they are valid UTF-8 but are the usual sign of another Unicode encoding.
+func Check(text []byte) *NoTextError {
+	if at := bytes.IndexByte(text, 0); at >= 0 {
+		return &NoTextError{
+			Line:    1 + bytes.Count(text[:at], []byte("\n")),
+			Problem: "has a NUL character, as in UTF-32, in UTF-16 without a byte-order mark or in padding",
+			Remedy:  "save the file as UTF-8 without NUL characters",
 		}
-		i += size
 	}
-	return text
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; !utf8.Valid(line) {
+			return &NoTextError{Line: number, Problem: "is not UTF-8", Remedy: "save the file as UTF-8"}
+		}
+	}
+	if bytes.HasSuffix(text, []byte("\x1a")) { // it would become a part of the last value
+		return &NoTextError{Line: number, Problem: "ends with a DOS end-of-file character (Ctrl-Z)", Remedy: "remove it"}
+	}
+	return nil
 }
 
 // ReadFile reads the named file as [ReadAll] does.

@@ -40,13 +40,9 @@ func saved() map[string]string {
 		"utf-8 with a mark":       "\xef\xbb\xbf" + text,
 		"windows":                 windows,
 		"old mac":                 strings.ReplaceAll(text, "\n", "\r"),
-		"ended by ctrl-z":         windows + "\x1a",
-		"padded":                  text + "\x00\x00\x00",
 		"joined, with two marks":  "\xef\xbb\xbfZürich 😀\n\xef\xbb\xbfUlm\n",
 		"little utf-16 with mark": wide("\xff\xfe", windows, 1, 0),
 		"big utf-16 with mark":    wide("\xfe\xff", windows, 0, 1),
-		"little utf-16":           wide("", windows, 1, 0),
-		"big utf-16":              wide("", text, 0, 1),
 	}
 }
 
@@ -65,11 +61,32 @@ func TestReadAll(t *testing.T) {
 	}
 }
 
+// TestLineEndingsAtBufferBoundaries moves each line ending across the ends of the reader's buffers.
+func TestLineEndingsAtBufferBoundaries(t *testing.T) {
+	t.Parallel()
+	for shift := range 16 {
+		first := strings.Repeat("x", shift)
+		want := first + strings.Repeat("a\n\nb\nc\n", 3000)
+		got, err := ReadAll(strings.NewReader(first+strings.Repeat("a\r\r\n\ufeffb\nc\r", 3000)), 1<<20)
+		if err != nil || string(got) != want {
+			t.Errorf("shift %d: got %d bytes, %v; want %d bytes", shift, len(got), err, len(want))
+		}
+	}
+}
+
 func TestNoText(t *testing.T) {
 	t.Parallel()
+	const nul = " has a NUL character, as in UTF-32, in UTF-16 without a byte-order mark or in padding; save the file as UTF-8 without NUL characters"
 	for data, want := range map[string]string{
-		"Ulm\r\nZ\xfcrich\r\n":              "line 2 is not UTF-8 and may be in another encoding, such as Windows-1252; save the file as UTF-8",
-		"Ulm\nBerlin\nB\x00o\x00n\x00n\x00": "line 3 has a NUL character, so the file may mix encodings; save the file as UTF-8",
+		"Ulm\r\nZ\xfcrich\r\n":              "line 2 is not UTF-8; save the file as UTF-8",
+		"\ufeffUlm\rZ\xfcrich":              "line 2 is not UTF-8; save the file as UTF-8",
+		"Ulm\r\n\x1a":                       "line 2 ends with a DOS end-of-file character (Ctrl-Z); remove it",
+		"Ulm\nBerlin\nB\x00o\x00n\x00n\x00": "line 3" + nul,
+		"Ulm\n\x00\x00\x00":                 "line 2" + nul,
+		"U\x00l\x00m\x00":                   "line 1" + nul,
+		"\x00U\x00l\x00m":                   "line 1" + nul,
+		"\xff\xfe\x00\x00U\x00\x00\x00":     "line 1" + nul,
+		"\x00\x00\xfe\xff\x00\x00\x00U":     "line 1" + nul,
 	} {
 		if _, err := ReadAll(strings.NewReader(data), 100); err == nil || err.Error() != want {
 			t.Errorf("%q: got %v, want %s", data, err, want)
