@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"maps"
 	"slices"
@@ -85,13 +86,8 @@ func (k *runSecrets) bodyField(part jsontext.Pointer) string {
 
 // escapeJSON returns text as a JSON string without the surrounding quotes.
 func escapeJSON(text string) string {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(text); err != nil { // encoding a string never fails
-		return ""
-	}
-	return strings.TrimSuffix(b.String(), "\n")[1 : b.Len()-2]
+	quoted, _ := jsonv2.Marshal(text, jsontext.AllowInvalidUTF8(true), jsontext.EscapeForJS(true)) // a string always encodes
+	return string(quoted[1 : len(quoted)-1])
 }
 
 func (k *runSecrets) replace(field, text string, form func(string) string) string {

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -88,23 +88,14 @@ func (j Merged) MarshalJSON() ([]byte, error) {
 	return slices.Concat(first[:len(first)-1], []byte{','}, second[1:]), nil // neither object is empty
 }
 
-// escape matches a JSON escape sequence. It consumes the character after the backslash, so an
-// escaped backslash never starts a new sequence.
-var escape = regexp.MustCompile(`\\(?:u003c|u003e|u0026|.)`)
-
-// ReadableJSON undoes the HTML escaping of "<", ">" and "&" in JSON.
+// ReadableJSON undoes the HTML escaping of "<", ">" and "&" in JSON. It consumes escaped
+// backslashes, so that they start no escape sequence. Decoding and encoding the text again would also
+// change the other escapes of a payload.
 func ReadableJSON(data []byte) []byte {
-	return escape.ReplaceAllFunc(data, func(found []byte) []byte {
-		switch string(found) {
-		case `\u003c`:
-			return []byte("<")
-		case `\u003e`:
-			return []byte(">")
-		case `\u0026`:
-			return []byte("&")
-		}
-		return found
-	})
+	if !bytes.Contains(data, []byte(`\u00`)) {
+		return data
+	}
+	return []byte(strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&").Replace(string(data)))
 }
 
 // ToYAML converts JSON to block-style YAML and keeps the order of the fields. Converting from JSON

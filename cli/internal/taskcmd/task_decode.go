@@ -1,8 +1,9 @@
 package taskcmd
 
 import (
-	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -97,13 +98,11 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 			return task, err
 		}
 	}
-	var data bytes.Buffer
-	e := json.NewEncoder(&data)
-	e.SetEscapeHTML(false) // keeps the text of the payload
-	if err := e.Encode(merge(d.members, members)); err != nil {
+	data, err := jsonv2.Marshal(merge(d.members, members), json.DefaultOptionsV1(), jsontext.EscapeForHTML(false)) // keeps the text of the payload
+	if err != nil {
 		return task, fmt.Errorf("apply the defaults: %w", err)
 	}
-	if err := strictjson.DecodeTask(data.Bytes(), &task); err != nil {
+	if err := strictjson.DecodeTask(data, &task); err != nil {
 		return task, withFieldNames(err)
 	}
 	if isOmitted(members["payload"]) {
@@ -112,7 +111,7 @@ func (d *taskDefaults) decodeTask(value json.RawMessage) (task core.Task, _ erro
 	if task.Handler == "" {
 		return task, errors.New("handler: the name is missing; add the field, or give HANDLER on the command line")
 	}
-	err := checkPayload(&task)
+	err = checkPayload(&task)
 	return task, err
 }
 

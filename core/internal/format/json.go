@@ -1,8 +1,9 @@
 package format
 
 import (
-	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"time"
 
@@ -17,13 +18,7 @@ const Version = 1
 // Marshal is like json.Marshal but does not escape <, > and &, so payloads are stored as the user
 // wrote them.
 func Marshal(v any) ([]byte, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
-		return nil, err //nolint:wrapcheck // the caller adds context
-	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+	return jsonv2.Marshal(v, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
 }
 
 // MarshalPlain marshals a value that contains only strings, numbers, booleans and collections of
