@@ -125,16 +125,6 @@ func newArchive(url string, objects objectStore) *Archive {
 	}
 }
 
-// firstError returns the first error that is not nil.
-func firstError(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err) // unreachable: the codecs' options are constants

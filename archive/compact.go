@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
@@ -156,7 +158,7 @@ func (m *merger[T]) merge(ctx context.Context, c *compaction, objects []object, 
 func (m *merger[T]) replace(ctx context.Context, c *compaction, inputs []object, items []T, full bool) error {
 	var born time.Time
 	for _, in := range inputs {
-		born = latest(born, in.modified)
+		born = explain.Later(born, in.modified)
 	}
 	for _, o := range m.encode(items, born, full) {
 		if err := c.archive.objects.put(ctx, o.key, o.data); err != nil {

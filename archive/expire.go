@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // ownObject reports whether a key names an object of the archive or its temporary file. If the name
@@ -130,14 +132,6 @@ func earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// latest returns the later of two times.
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
 // measure deletes the objects of a class that are older than before, and adds up the others.
 func (e *expiry) measure(ctx context.Context, u *usage, before time.Time) error {
 	u.byMinute = map[int64]int64{}
@@ -197,7 +191,7 @@ func (e *expiry) shrink(ctx context.Context, u *usage, size int64) error {
 // remove deletes an object with the next batch.
 func (e *expiry) remove(ctx context.Context, o object) error {
 	if strings.HasPrefix(o.key, outcomesFolder+"/") {
-		e.outcomesUntil = latest(e.outcomesUntil, o.modified)
+		e.outcomesUntil = explain.Later(e.outcomesUntil, o.modified)
 	}
 	e.doomed = append(e.doomed, o.key)
 	if len(e.doomed) < maxRemove {

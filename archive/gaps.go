@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // An outcomeGap is a period whose outcomes may be missing. A pod dropped up to Count outcomes because
@@ -21,7 +23,7 @@ type outcomeGap struct {
 
 func (g *outcomeGap) add(other outcomeGap) {
 	g.From = earliest(g.From, other.From)
-	g.To = latest(g.To, other.To)
+	g.To = explain.Later(g.To, other.To)
 	g.Count += other.Count
 }
 
@@ -167,7 +169,7 @@ func (f *Finder) missingInStore(ctx context.Context, q *OutcomeQuery) (notes []s
 			undecodable = true
 			continue
 		}
-		expiredUntil = latest(expiredUntil, l.ExpiredUntil)
+		expiredUntil = explain.Later(expiredUntil, l.ExpiredUntil)
 		l.markLost(pods, now)
 		for _, e := range l.Writers {
 			if !e.Lost.IsZero() {

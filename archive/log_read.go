@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -75,7 +76,7 @@ func (a *Archive) chunksOf(ctx context.Context, run runID) ([]chunk, error) {
 	listing.Wait()
 	all := slices.Concat(found...)
 	slices.SortStableFunc(all, compareChunks)
-	return all, firstError(errs...)
+	return all, cmp.Or(errs...)
 }
 
 // objectChunks returns the chunks of a run that are objects.

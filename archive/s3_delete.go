@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,7 +52,7 @@ func (b *bucket) delete(ctx context.Context, objects []minio.ObjectInfo) (kept m
 			}
 		}
 	}
-	return kept, firstError(err, locked)
+	return kept, cmp.Or(err, locked)
 }
 
 // deleteBatch deletes up to maxRemove objects, with one request if the server supports that. For
@@ -149,7 +150,7 @@ func (b *bucket) purgeVersions(ctx context.Context, folder string, owned func(ke
 			dead = append(dead, v)
 		}
 	}
-	return firstError(flush(), locked)
+	return cmp.Or(flush(), locked)
 }
 
 // deleteVersions deletes versions, and then the delete markers of the keys that have no version left.
@@ -162,5 +163,5 @@ func (b *bucket) deleteVersions(ctx context.Context, dead []minio.ObjectInfo) er
 	}
 	markers := slices.DeleteFunc(dead, func(v minio.ObjectInfo) bool { return !v.IsDeleteMarker || kept[v.Key] })
 	_, markerErr := b.delete(ctx, markers)
-	return firstError(markerErr, err)
+	return cmp.Or(markerErr, err)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
@@ -68,7 +69,7 @@ func (u *upkeep) run(ctx context.Context) {
 func (u *upkeep) collect() {
 	t := u.running
 	if u.finished != nil && u.finished.expired != nil && t.expired != nil {
-		t.expired.outcomesUntil = latest(t.expired.outcomesUntil, u.finished.expired.outcomesUntil)
+		t.expired.outcomesUntil = explain.Later(t.expired.outcomesUntil, u.finished.expired.outcomesUntil)
 	}
 	u.finished = t
 	u.running = nil
@@ -152,7 +153,7 @@ func (u *upkeep) update(ctx context.Context, change func(l *ledger, now time.Tim
 	uploads := u.w.backpressure.unreported()
 	l, err := updateLedger(ctx, u.store, u.key, func(l *ledger) {
 		now := time.Now()
-		l.Expires = latest(l.Expires, now.Add(u.w.limits.maxAge).Add(time.Hour))
+		l.Expires = explain.Later(l.Expires, now.Add(u.w.limits.maxAge).Add(time.Hour))
 		if u.finished != nil {
 			u.finished.record(l, now)
 		}

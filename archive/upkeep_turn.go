@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // compactionTime is the time after which a turn compacts no further folder, so that expiry is not
@@ -122,7 +124,7 @@ func (t *turn) deleteExpired(ctx context.Context) (err error) {
 // record enters the result of a turn into the ledger. It can be repeated after a lost reply.
 func (t *turn) record(l *ledger, now time.Time) {
 	if t.expired != nil {
-		l.ExpiredUntil = latest(l.ExpiredUntil, t.expired.outcomesUntil)
+		l.ExpiredUntil = explain.Later(l.ExpiredUntil, t.expired.outcomesUntil)
 	}
 	if t.unshared || l.Maintainer != t.w.id {
 		return

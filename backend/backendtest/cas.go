@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -219,7 +220,7 @@ func deleteRemoves(e *env) error {
 		return err
 	}
 	checks := func(when string) error {
-		err := firstError(
+		err := cmp.Or(
 			e.wantDue(e.store, 7, nil),
 			e.wantLog(e.store, core.LogQuery{Key: "a"}, nil),
 			e.wantLog(e.store, core.LogQuery{}, []core.Entry{{Key: "a", Slot: 1, Time: after(time.Second), Data: []byte("incident")}}),
@@ -229,7 +230,7 @@ func deleteRemoves(e *env) error {
 		}
 		return nil
 	}
-	if err := firstError(checks("after the deletion"), e.wantRecord(e.store, core.Record{Key: "a"})); err != nil {
+	if err := cmp.Or(checks("after the deletion"), e.wantRecord(e.store, core.Record{Key: "a"})); err != nil {
 		return err
 	}
 	next := record("a")
@@ -237,7 +238,7 @@ func deleteRemoves(e *env) error {
 	if r, err = e.mustApply(e.store, create(next)); err != nil {
 		return err
 	}
-	return firstError(checks("after the re-creation"), e.wantRecord(e.store, r))
+	return cmp.Or(checks("after the re-creation"), e.wantRecord(e.store, r))
 }
 
 // anotherServer sends an operation whose Server field names a different server.

@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +94,7 @@ func closeOne(e *env) error {
 	if r, err = e.mustApply(other, update(r, r)); err != nil {
 		return fmt.Errorf("after another connection was closed: %w", err)
 	}
-	return firstError(
+	return cmp.Or(
 		e.wantRecord(other, r),
 		e.eventually(maxStaleness, func() error { return e.wantListed(other, s) }),
 	)

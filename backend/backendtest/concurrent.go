@@ -2,6 +2,7 @@ package backendtest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -231,7 +232,7 @@ func concurrentCalls(e *env) error {
 		}
 	}
 	wg.Wait()
-	return firstError(failure, f.stop())
+	return cmp.Or(failure, f.stop())
 }
 
 // unexpected reports whether err cannot be explained by contention between concurrent calls.

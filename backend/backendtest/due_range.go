@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -223,7 +224,7 @@ func microseconds(e *env) error {
 		finer := exact
 		finer.From, finer.To = due, due.Add(time.Microsecond)
 		want := []core.Record{stored}
-		err = firstError(
+		err = cmp.Or(
 			e.wantRecord(e.store, stored),
 			e.wantDueOf(e.store, exact, want),
 			e.wantDueOf(e.store, finer, want),

@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -95,7 +96,7 @@ func emptied(e *env) error {
 		if err := e.place.Empty(e.ctx); err != nil {
 			return fmt.Errorf("empty the store: %w", err)
 		}
-		if err := firstError(e.wantErrEpoch(e.store), e.wantErrEpoch(e.store)); err != nil {
+		if err := cmp.Or(e.wantErrEpoch(e.store), e.wantErrEpoch(e.store)); err != nil {
 			return err
 		}
 	}
@@ -125,7 +126,7 @@ func adopt(e *env) error {
 		return err
 	}
 	if e.place.Empty != nil {
-		if err := firstError(e.place.Empty(e.ctx), e.wantErrEpoch(e.store)); err != nil {
+		if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(e.store)); err != nil {
 			return err
 		}
 	}
@@ -164,7 +165,7 @@ func rejoin(e *env) error {
 	if _, err := e.mustApply(other, create(record("other"))); err != nil {
 		return err
 	}
-	if err := firstError(e.place.Empty(e.ctx), e.wantErrEpoch(e.store)); err != nil {
+	if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(e.store)); err != nil {
 		return err
 	}
 	if _, err := e.store.Get(e.ctx, core.GetQuery{Keys: []string{"told"}}); err != nil {
@@ -194,7 +195,7 @@ func adoptionFollowed(e *env) error {
 	if err := e.checkFollowsAdoption(adopter, other); err != nil || e.place.Empty == nil {
 		return err
 	}
-	if err := firstError(e.place.Empty(e.ctx), e.wantErrEpoch(other)); err != nil {
+	if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(other)); err != nil {
 		return err
 	}
 	if err := e.checkFollowsAdoption(adopter, other); err != nil {
@@ -211,7 +212,7 @@ func (e *env) checkAdoptionByNewClient(other core.Store) error {
 		return nil
 	}
 	refused := time.Now()
-	if err := firstError(e.place.Empty(e.ctx), e.wantErrEpoch(other)); err != nil {
+	if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(other)); err != nil {
 		return err
 	}
 	fresh, err := e.connect()
@@ -229,7 +230,7 @@ func (e *env) checkAdoptionByNewClient(other core.Store) error {
 		return fmt.Errorf("adoption by a new client: %w", err)
 	}
 	if problem, err := reporter.Rollback(e.ctx); err != nil || problem != "" {
-		return firstError(err, fmt.Errorf("rollback %q is still reported after the adoption", problem))
+		return cmp.Or(err, fmt.Errorf("rollback %q is still reported after the adoption", problem))
 	}
 	return nil
 }

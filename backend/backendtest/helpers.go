@@ -276,13 +276,3 @@ func withoutSpecs(recs ...core.Record) []core.Record {
 	}
 	return out
 }
-
-// firstError returns the first non-nil error. It allows independent checks to be written as a list.
-func firstError(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -2,6 +2,7 @@ package backendtest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -62,7 +63,7 @@ func hostileKeys(e *env) error {
 	if err != nil {
 		return err
 	}
-	if err := firstError(compareRecords(got, recs), e.wantDue(e.store, 7, recs), e.wantRecords(e.store, recs...)); err != nil {
+	if err := cmp.Or(compareRecords(got, recs), e.wantDue(e.store, 7, recs), e.wantRecords(e.store, recs...)); err != nil {
 		return err
 	}
 	for i, op := range ops {

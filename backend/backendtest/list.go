@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -162,7 +163,7 @@ func listWhileWriting(e *env) error {
 	}
 	close(stop)
 	wg.Wait()
-	return firstError(err, failure)
+	return cmp.Or(err, failure)
 }
 
 // listDuringDelete deletes a record of the first page before it requests the second page.

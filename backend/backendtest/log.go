@@ -2,6 +2,7 @@ package backendtest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -105,7 +106,7 @@ func history(e *env) error {
 	want := []core.Entry{
 		entry("a", 0, 4*time.Second), second, entry("a", 199, 2*time.Second), entry("a", 3, time.Second),
 	}
-	return firstError(
+	return cmp.Or(
 		e.wantLog(e.store, core.LogQuery{Key: "a"}, want),
 		e.wantLog(e.store, core.LogQuery{Key: "b"}, nil),
 		e.wantLog(e.store, core.LogQuery{Key: "none"}, nil),
@@ -164,7 +165,7 @@ func historyRefused(e *env) error {
 			}
 		}
 	}
-	return firstError(
+	return cmp.Or(
 		e.wantLog(e.store, core.LogQuery{Key: "a"}, nil),
 		e.wantLog(e.store, core.LogQuery{Key: "b"}, nil),
 		e.wantLog(e.store, core.LogQuery{}, nil),

@@ -2,6 +2,7 @@ package backendtest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -142,7 +143,7 @@ func sessionOpen(e *env) error {
 	if got.Beat == 0 {
 		return errors.New("session one: the first heartbeat is 0, want non-zero")
 	}
-	if err := firstError(compareSession(got, want), e.checkSessionClock(got, a.Now), e.wantListed(e.store, want)); err != nil {
+	if err := cmp.Or(compareSession(got, want), e.checkSessionClock(got, a.Now), e.wantListed(e.store, want)); err != nil {
 		return err
 	}
 	peer, err := e.connect()
@@ -153,7 +154,7 @@ func sessionOpen(e *env) error {
 	if err != nil {
 		return err
 	}
-	return firstError(e.wantListed(peer, two), e.wantListed(e.store, want))
+	return cmp.Or(e.wantListed(peer, two), e.wantListed(e.store, want))
 }
 
 // sessionDuplicateID tries to reuse a session ID on two connections, both before and after the
@@ -175,21 +176,21 @@ func sessionDuplicateID(e *env) error {
 		}
 		return nil
 	}
-	if err := firstError(again("while it is open"), e.wantListed(e.store, s)); err != nil {
+	if err := cmp.Or(again("while it is open"), e.wantListed(e.store, s)); err != nil {
 		return err
 	}
 	if err := e.store.EndSession(e.ctx, "one", s.Beat); err != nil {
 		return fmt.Errorf("end session: %w", err)
 	}
 	s.Ended = true
-	return firstError(again("after it has ended"), e.wantListed(e.store, s))
+	return cmp.Or(again("after it has ended"), e.wantListed(e.store, s))
 }
 
 // sessionLimits opens sessions with valid and invalid IDs and Info sizes.
 func sessionLimits(e *env) error {
 	for _, id := range []string{"a", "Z", "0", strings.Repeat("x", core.MaxSessionID), "a0"} {
 		s, err := e.open(e.store, id)
-		if err := firstError(err, e.wantListed(e.store, s)); err != nil {
+		if err := cmp.Or(err, e.wantListed(e.store, s)); err != nil {
 			return err
 		}
 	}
@@ -201,7 +202,7 @@ func sessionLimits(e *env) error {
 	s := session("info")
 	s.Info = bytes.Repeat([]byte{0, '\n', 0xff, '{'}, core.MaxInfo/4)
 	s, err := e.store.OpenSession(e.ctx, s)
-	if err := firstError(err, e.wantListed(e.store, s)); err != nil {
+	if err := cmp.Or(err, e.wantListed(e.store, s)); err != nil {
 		return fmt.Errorf("a session with 16 KiB of Info: %w", err)
 	}
 	s.Info = append(s.Info, 'x')
@@ -232,7 +233,7 @@ func sessionRenew(e *env) error {
 			return fmt.Errorf("renewal %d: heartbeat %d is not greater than %d", i, got.Beat, s.Beat)
 		}
 		next.Beat = got.Beat
-		if err := firstError(compareSession(got, next), e.checkSessionClock(got, s.Now), e.wantListed(e.store, next)); err != nil {
+		if err := cmp.Or(compareSession(got, next), e.checkSessionClock(got, s.Now), e.wantListed(e.store, next)); err != nil {
 			return fmt.Errorf("renewal %d: %w", i, err)
 		}
 		s = got

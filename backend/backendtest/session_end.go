@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -67,7 +68,7 @@ func sessionEnd(e *env) error {
 		}
 		again := s
 		again.Beat += 2
-		if err := firstError(e.wantLost(e.store, s), e.wantLost(e.store, opened), e.wantLost(e.store, again), e.wantListed(e.store, ended)); err != nil {
+		if err := cmp.Or(e.wantLost(e.store, s), e.wantLost(e.store, opened), e.wantLost(e.store, again), e.wantListed(e.store, ended)); err != nil {
 			return err
 		}
 	}
@@ -77,7 +78,7 @@ func sessionEnd(e *env) error {
 	}
 	awake := got
 	awake.TTL, awake.Ended = s.TTL, false
-	return firstError(e.wantLost(e.store, got), e.wantLost(e.store, awake))
+	return cmp.Or(e.wantLost(e.store, got), e.wantLost(e.store, awake))
 }
 
 // sessionEndStale checks that EndSession fails unless it is given the current heartbeat.
@@ -125,7 +126,7 @@ func sessionEndPeer(e *env) error {
 		return fmt.Errorf("end a peer's session: %w", err)
 	}
 	s.Ended = true
-	return firstError(e.wantLost(e.store, s), e.wantListed(peer, s), e.eventually(maxStaleness, func() error { return e.wantListed(e.store, s) }))
+	return cmp.Or(e.wantLost(e.store, s), e.wantListed(peer, s), e.eventually(maxStaleness, func() error { return e.wantListed(e.store, s) }))
 }
 
 // sessionGone renews and ends a session that does not exist in the store.
@@ -144,7 +145,7 @@ func sessionGone(e *env) error {
 		}
 	}
 	s.Ended = true
-	if err := firstError(e.wantListed(e.store, s), e.wantLost(e.store, s)); err != nil {
+	if err := cmp.Or(e.wantListed(e.store, s), e.wantLost(e.store, s)); err != nil {
 		return err
 	}
 	if _, err := e.store.OpenSession(e.ctx, session("one")); !errors.Is(err, core.ErrExists) {

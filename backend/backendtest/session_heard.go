@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -23,7 +24,7 @@ func sessionHeard(e *env) error {
 	}
 	before := time.Now()
 	s, err := e.open(e.store, "one")
-	if err := firstError(err, wantZeroHeard(s)); err != nil {
+	if err := cmp.Or(err, wantZeroHeard(s)); err != nil {
 		return err
 	}
 	for i := range 3 {
@@ -34,7 +35,7 @@ func sessionHeard(e *env) error {
 		}
 		before = time.Now()
 		s, err = e.renew(e.store, s)
-		if err := firstError(err, wantZeroHeard(s)); err != nil {
+		if err := cmp.Or(err, wantZeroHeard(s)); err != nil {
 			return err
 		}
 	}

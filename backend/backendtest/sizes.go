@@ -2,6 +2,7 @@ package backendtest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -58,7 +59,7 @@ func sizes(e *env) error {
 		if err != nil {
 			return fmt.Errorf("a %s that is too large: %w", field, err)
 		}
-		if err := firstError(wantInvalid(results[0].Err), results[1].Err); err != nil {
+		if err := cmp.Or(wantInvalid(results[0].Err), results[1].Err); err != nil {
 			return fmt.Errorf("a %s that is too large: %w", field, err)
 		}
 	}
@@ -78,10 +79,10 @@ func largePages(e *env) error {
 		want = append(want, stored)
 	}
 	got, err := e.listAll(e.store, core.ListQuery{Limit: 100, Spec: true})
-	if err := firstError(err, compareRecords(got, want)); err != nil {
+	if err := cmp.Or(err, compareRecords(got, want)); err != nil {
 		return fmt.Errorf("large Specs: %w", err)
 	}
-	return firstError(e.largeStates(), e.largeHistory())
+	return cmp.Or(e.largeStates(), e.largeHistory())
 }
 
 // largeStates reads 7 MiB of State through Due.
@@ -98,7 +99,7 @@ func (e *env) largeStates() error {
 	}
 	q := wholeQueue(7)
 	got, err := e.dueAll(q)
-	if err := firstError(err, compareRecords(got, withoutSpecs(want...))); err != nil {
+	if err := cmp.Or(err, compareRecords(got, withoutSpecs(want...))); err != nil {
 		return fmt.Errorf("large States: %w", err)
 	}
 	return nil
@@ -125,7 +126,7 @@ func (e *env) largeHistory() error {
 	}
 	for _, key := range []string{"log", ""} {
 		got, err := e.logAll(core.LogQuery{Key: key, Limit: 1000})
-		if err := firstError(err, compareEntries(got, want)); err != nil {
+		if err := cmp.Or(err, compareEntries(got, want)); err != nil {
 			return fmt.Errorf("large history of %q: %w", key, err)
 		}
 	}

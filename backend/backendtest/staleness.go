@@ -1,6 +1,7 @@
 package backendtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -46,7 +47,7 @@ func (e *env) writeChange(s core.Store, old core.Record, n int) (core.Record, co
 
 // checkVisible checks that Get, Due, List and Log all return the given record or entry.
 func (e *env) checkVisible(s core.Store, r core.Record, en core.Entry) error {
-	return firstError(
+	return cmp.Or(
 		e.wantRecord(s, r),
 		e.wantDue(s, r.Stripe, []core.Record{r}),
 		e.wantList(s, core.ListQuery{Prefix: "a", Limit: 5, Spec: true}, []core.Record{r}),
@@ -70,7 +71,7 @@ func ownChanges(e *env) error {
 		if s, err = e.renew(e.store, s); err != nil {
 			return err
 		}
-		if err := firstError(e.checkVisible(e.store, r, en), e.wantListed(e.store, s)); err != nil {
+		if err := cmp.Or(e.checkVisible(e.store, r, en), e.wantListed(e.store, s)); err != nil {
 			return fmt.Errorf("change %d: %w", n, err)
 		}
 	}
@@ -97,7 +98,7 @@ func othersChanges(e *env) error {
 		if s, err = e.renew(writer, s); err != nil {
 			return err
 		}
-		err := e.eventually(maxStaleness, func() error { return firstError(e.checkVisible(e.store, r, en), e.wantListed(e.store, s)) })
+		err := e.eventually(maxStaleness, func() error { return cmp.Or(e.checkVisible(e.store, r, en), e.wantListed(e.store, s)) })
 		if err != nil {
 			return fmt.Errorf("change %d, %v later: %w", n, maxStaleness, err)
 		}

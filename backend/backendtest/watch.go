@@ -2,6 +2,7 @@ package backendtest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,7 +121,7 @@ func watchChanges(e *env) (err error) {
 		return err
 	}
 	f := e.watch(e.store, nil)
-	defer func() { err = firstError(err, f.stop()) }()
+	defer func() { err = cmp.Or(err, f.stop()) }()
 	var r, last core.Record
 	write := func() error {
 		next := dueRecord("a", time.Second)
@@ -173,7 +174,7 @@ func watchGoroutine(e *env) (err error) {
 		inside--
 		mu.Unlock()
 	})
-	defer func() { err = firstError(err, f.stop()) }()
+	defer func() { err = cmp.Or(err, f.stop()) }()
 	n := 0
 	write := func() error {
 		var ops []core.Op
@@ -220,7 +221,7 @@ func watchEnds(e *env) error {
 		return err
 	}
 	if err := e.retryUntilNotified(f, "a change", write, containsChange(func(core.Change) bool { return true })); err != nil {
-		return firstError(err, f.stop())
+		return cmp.Or(err, f.stop())
 	}
 	if err := f.stop(); err != nil {
 		return err
@@ -253,7 +254,7 @@ func watchSlow(e *env) (err error) {
 	f := e.watch(e.store, func(core.Change) { <-released })
 	defer func() {
 		release()
-		err = firstError(err, f.stop())
+		err = cmp.Or(err, f.stop())
 	}()
 	blocked, err := e.announceBatches("blocked")
 	if err != nil || blocked < batchTimeout {
@@ -301,7 +302,7 @@ func watchSessions(e *env) (err error) {
 		return err
 	}
 	f := e.watch(e.store, nil)
-	defer func() { err = firstError(err, f.stop()) }()
+	defer func() { err = cmp.Or(err, f.stop()) }()
 	n, notified := 0, 0
 	var s core.Session
 	isSession := func(seen []core.Change) bool {

@@ -87,14 +87,3 @@ func (n *node) callRaft(ctx context.Context, fn func() error) error {
 // shutdownWait is how long a stopping member waits for pending Raft calls, both before and after it
 // shuts Raft down.
 const shutdownWait = time.Second
-
-// waitBriefly waits until done is closed or ctx ends, and for shutdownWait at most.
-func waitBriefly(ctx context.Context, done <-chan struct{}) {
-	timer := time.NewTimer(shutdownWait)
-	defer timer.Stop()
-	select {
-	case <-done:
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-}

@@ -7,6 +7,8 @@ import (
 	"math"
 	"os"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // fatal stops the member after an unrecoverable disk or FSM error. It also closes the network, so
@@ -22,7 +24,7 @@ func (n *node) fatal(err error) {
 		n.closeNetwork()
 	}()
 	if n.settings.Fatal != nil {
-		waitBriefly(context.WithoutCancel(n.ctx), closed)
+		ctxtime.SleepOrWake(context.WithoutCancel(n.ctx), shutdownWait, closed)
 		n.settings.Fatal(err)
 		return
 	}
@@ -84,7 +86,7 @@ func (n *node) close() error {
 // stopRaft shuts Raft down and closes its connections. It waits for pending calls until ctx ends.
 func (n *node) stopRaft(ctx context.Context) error {
 	drained := n.raftCalls.close()
-	waitBriefly(ctx, drained)
+	ctxtime.SleepOrWake(ctx, shutdownWait, drained)
 	if n.stream == nil {
 		return nil
 	}
@@ -95,6 +97,6 @@ func (n *node) stopRaft(ctx context.Context) error {
 	stopped := n.raft.Shutdown()
 	closeErr := n.stream.Close() // before the wait, which would include the calls to unresponsive members
 	err := errors.Join(closeErr, stopped.Error())
-	waitBriefly(ctx, drained)
+	ctxtime.SleepOrWake(ctx, shutdownWait, drained)
 	return err
 }

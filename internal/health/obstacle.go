@@ -86,7 +86,7 @@ func (x *Judge) waitsAsSuspect(job *core.Job, run *core.RunStatus) bool {
 
 // isSuitable reports whether a pod is live, can run the job, and has not been ejected for it.
 func (x *Judge) isSuitable(p *core.Pod, job *core.Job) bool {
-	return isLive(p, x.Now) && p.CanRun(job) && p.EjectionFor(job) == nil
+	return isAble(p, job, x.Now) && p.EjectionFor(job) == nil
 }
 
 // lacksWorker reports whether healthy pods can run the job, but each of them is full or draining.

@@ -10,10 +10,13 @@ import (
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
+// isAble reports whether a pod is live and can run the job.
+func isAble(p *core.Pod, job *core.Job, now time.Time) bool { return isLive(p, now) && p.CanRun(job) }
+
 // AblePods returns the live pods that can run the job.
 func AblePods(pods []core.Pod, job *core.Job, now time.Time) (able []*core.Pod) {
 	for i := range pods {
-		if p := &pods[i]; isLive(p, now) && p.CanRun(job) {
+		if p := &pods[i]; isAble(p, job, now) {
 			able = append(able, p)
 		}
 	}

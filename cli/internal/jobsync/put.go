@@ -3,6 +3,7 @@ package jobsync
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
@@ -76,7 +77,7 @@ func (b *Batch) putPage(ctx context.Context, s client.Client, f *stream, page *j
 // formerOwner names the stored source of a job of f. It returns "" if the job keeps its owner, or had none.
 func (b *Batch) formerOwner(f *stream, source string) string {
 	if file := jobsource.File(source); jobsource.IsOwner(file) && file != f.source {
-		return file
+		return strconv.Quote(file)
 	}
 	if owner := b.uncertain[source]; owner != nil && owner.file == f.source {
 		return owner.File()

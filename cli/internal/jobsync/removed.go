@@ -102,8 +102,7 @@ func (b *Batch) scan(ctx context.Context, s client.JobReader, progressed func())
 		source := jobsource.Join(job.Source.Name, job.Source.Origin)
 		r, seen := bySource[source]
 		if !seen {
-			r = &Removal{Source: source}
-			r.file, r.origin = jobsource.Parse(source)
+			r = &Removal{Source: source, file: job.Source.Name, origin: jobsource.ParseOrigin(job.Source.Origin)}
 			if b.mayOwn(r) || hasDirectory && r.origin.DirectoryID != "" {
 				stored = append(stored, r)
 			} else {

@@ -10,7 +10,7 @@ import (
 
 // LiveRemark returns the text of the REMARK column for a run that has not ended.
 func LiveRemark(r *core.RunStatus) string {
-	text := nonEmpty(r.Params.String())
+	text := explain.NonEmpty(r.Params.String())
 	if nominal := explain.Backfilled(r.Cause, r.Nominal); nominal != "" {
 		text = append(text, nominal)
 	}
@@ -29,14 +29,14 @@ func LiveRemark(r *core.RunStatus) string {
 
 // OutcomeRemark returns the text of the REMARK column for an outcome.
 func OutcomeRemark(o core.Outcome) string {
-	text := nonEmpty(o.Params.String())
+	text := explain.NonEmpty(o.Params.String())
 	if nominal := explain.Backfilled(o.Cause, o.Nominal); nominal != "" {
 		text = append(text, nominal)
 	}
 	if o.Count > 1 {
 		text = append(text, fmt.Sprintf("%d fire times, through %s", o.Count, explain.UTC(o.Through)))
 	}
-	text = append(text, nonEmpty(o.Reason)...)
+	text = append(text, explain.NonEmpty(o.Reason)...)
 	if o.Kind == core.Succeeded && len(text) > 0 {
 		o.Output = "" // the remark is more useful than the output of a successful run
 	}
@@ -46,10 +46,10 @@ func OutcomeRemark(o core.Outcome) string {
 // WithCause appends an error and the last line of output to text. Most programs print the cause of
 // a failure on their last line.
 func WithCause(text, err, output string) string {
-	parts := nonEmpty(text)
-	parts = append(parts, nonEmpty(explain.Brief(err))...)
+	parts := explain.NonEmpty(text)
+	parts = append(parts, explain.NonEmpty(explain.Brief(err))...)
 	if last, _ := explain.OutputLines(output, 1); len(last) > 0 && !strings.Contains(explain.Printable(err), strings.TrimSpace(last[0])) {
-		parts = append(parts, nonEmpty(explain.Brief(last[0]))...)
+		parts = append(parts, explain.NonEmpty(explain.Brief(last[0]))...)
 	}
 	return strings.Join(parts, ": ")
 }
@@ -70,10 +70,3 @@ func AttemptsOf(o *core.Outcome) []explain.Attempt {
 
 // MaxOutputLines is the number of output lines that a table shows for one attempt.
 const MaxOutputLines = 10
-
-func nonEmpty(text string) []string {
-	if text == "" {
-		return nil
-	}
-	return []string{text}
-}

@@ -51,11 +51,10 @@ func (o Origin) String() string {
 	return o.Location + "#" + o.DirectoryID
 }
 
-// Parse splits a source into the file's name or path and its origin.
-func Parse(source string) (file string, o Origin) {
-	file, text := Split(source)
+// ParseOrigin reverses [Origin.String].
+func ParseOrigin(text string) (o Origin) {
 	o.Location, o.DirectoryID, _ = strings.CutLast(text, "#")
-	return file, o
+	return o
 }
 
 const originPrefix = " (imported from "
@@ -85,8 +84,8 @@ func File(source string) string {
 
 // InDirectory reports whether a source's file was imported as part of a directory.
 func InDirectory(source string) bool {
-	_, origin := Parse(source)
-	return origin.DirectoryID != ""
+	_, origin := Split(source)
+	return ParseOrigin(origin).DirectoryID != ""
 }
 
 // Matches reports whether a stored source is the given one. A source without an origin matches
