@@ -187,7 +187,7 @@ func rules() []rule {
 		{dir: "deploy", tests: []string{yaml, shutdown}},
 
 		// Test support.
-		{dir: "core/internal/clustertest", own: []string{ctxtime, "core", "core/internal/clock", "backend/memory"}, harness: true},
+		{dir: "core/internal/clustertest", own: []string{ctxtime, "core", "backend/memory"}, harness: true},
 		{dir: "internal/repocheck"},
 		{dir: "belfrytest", own: []string{ctxtime, "core", "backend/memory", explain, "internal/base/lanewait"}, harness: true},
 		{dir: "backend/backendtest", own: []string{ctxtime, "core"}, external: []string{porcupine}, harness: true},

@@ -72,7 +72,8 @@ func AppendThousandths(b []byte, m int64) []byte {
 }
 
 // AppendString appends s as a quoted JSON string. Like encoding/json, it replaces each invalid
-// UTF-8 byte with U+FFFD.
+// UTF-8 byte with U+FFFD. jsontext.AppendQuote is slower, and spells \b and \f differently from
+// stored states.
 func AppendString(b []byte, s string) []byte {
 	b = append(b, '"')
 	start := 0

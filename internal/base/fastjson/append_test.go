@@ -38,6 +38,13 @@ func TestAppendString(t *testing.T) {
 	}
 }
 
+func TestAppendStringKeepsTheStoredBytes(t *testing.T) {
+	got := string(AppendString(nil, "\b\f\n\r\t\"\\/<&>\u2028\xff\x7f"))
+	if want := `"\u0008\u000c\n\r\t\"\\/<&>` + "\u2028\ufffd\x7f\""; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestAppendThousandths(t *testing.T) {
 	for m, want := range map[int64]string{
 		0: "0", 1: "0.001", 20: "0.02", 300: "0.3", 999: "0.999", 1000: "1", 1767225600000120: "1767225600000.12", -1: "-0.001", -1500: "-1.5",

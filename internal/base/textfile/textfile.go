@@ -21,7 +21,8 @@ import (
 // Reader returns a reader of r as UTF-8, with "\n" line endings and without byte-order marks. It
 // does not validate the text, so the caller must use [Check] or a parser that rejects invalid bytes.
 func Reader(r io.Reader) io.Reader {
-	return transform.NewReader(r, transform.Chain(unicode.BOMOverride(transform.Nop), lineEndings{}))
+	decoded := transform.NewReader(r, unicode.BOMOverride(transform.Nop))
+	return transform.NewReader(decoded, lineEndings{}) // transform.Chain fails when a later link needs more input
 }
 
 // ReadAll reads at most limit bytes of text and returns it as UTF-8 with "\n" line endings. It

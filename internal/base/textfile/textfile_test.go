@@ -71,6 +71,10 @@ func TestLineEndingsAtBufferBoundaries(t *testing.T) {
 		if err != nil || string(got) != want {
 			t.Errorf("shift %d: got %d bytes, %v; want %d bytes", shift, len(got), err, len(want))
 		}
+		blank := first + strings.Repeat("\n", 20_000)
+		if got, err := ReadAll(strings.NewReader(blank), 1<<20); err != nil || string(got) != blank {
+			t.Errorf("shift %d: got %d bytes of empty lines, %v", shift, len(got), err)
+		}
 	}
 }
 
