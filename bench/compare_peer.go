@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
@@ -37,7 +38,8 @@ func (v *comparisonRun) peer(ctx context.Context, t task) (figure.Figure, error)
 	cmd.WaitDelay = peerStopTimeout
 	f := v.emptyFigure(t)
 	if err := cmd.Run(); err != nil {
-		return f, fmt.Errorf("run %s: %w: %s", t.system.Name, err, lastLine(stderr.Bytes()))
+		log := strings.TrimSpace(stderr.String())
+		return f, fmt.Errorf("run %s: %w: %s", t.system.Name, err, log[strings.LastIndexByte(log, '\n')+1:])
 	}
 	file, err := figure.Read(&out)
 	switch {

@@ -123,7 +123,7 @@ func (r *run) storeProcess(ctx context.Context) (what string, signal func(os.Sig
 		if err != nil {
 			return "", nil, err
 		}
-		return what, leader.signal, nil
+		return what, leader.Cmd.Process.Signal, nil
 	case *raftTarget:
 		leader, err := s.leader(ctx, r.store)
 		if err == nil && leader < 0 {

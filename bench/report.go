@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // A Report is the result of a run. The JSON field names include the units.
@@ -141,7 +142,7 @@ func (r *run) compose(t *tally, facts []figure.Fact) *Report {
 			Disorder: t.disorder, Early: t.early, PerSecond: float64(t.executions) / r.window.length().Seconds(),
 		},
 		Lateness: Lateness{
-			P50: millis(quantile(t.late, 0.5)), P90: millis(quantile(t.late, 0.9)), P99: millis(quantile(t.late, 0.99)), Max: millis(quantile(t.late, 1)),
+			P50: millis(percentile.Of(t.late, 50)), P90: millis(percentile.Of(t.late, 90)), P99: millis(percentile.Of(t.late, 99)), Max: millis(percentile.Of(t.late, 100)),
 		},
 		Cost: r.window.cost(t.executions), PutSeconds: r.took.Seconds(), PutRate: r.stored, Memory: r.memory(), Fault: r.faultReport(t), Notes: r.problems,
 	}

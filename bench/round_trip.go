@@ -7,6 +7,9 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/percentile"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 // roundTripSamples is the number of messages whose median measureRoundTrip returns.
@@ -14,7 +17,7 @@ const roundTripSamples = 200
 
 // measureRoundTrip returns the time that a message really takes to an echo server and back, through
 // a proxy with the given latency.
-func measureRoundTrip(ctx context.Context, l latency) (time.Duration, error) {
+func measureRoundTrip(ctx context.Context, l tcpproxy.Latency) (time.Duration, error) {
 	var echo sync.WaitGroup
 	defer echo.Wait()
 	server, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
@@ -28,12 +31,12 @@ func measureRoundTrip(ctx context.Context, l latency) (time.Duration, error) {
 			_ = conn.Close()
 		}
 	})
-	proxy, err := startDelayProxy(ctx, "127.0.0.1:0", server.Addr().String(), l)
+	proxy, err := tcpproxy.Start(ctx, "127.0.0.1:0", server.Addr().String(), l)
 	if err != nil {
 		return 0, err
 	}
-	defer proxy.close()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", proxy.addr())
+	defer proxy.Close()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", proxy.Addr)
 	if err != nil {
 		return 0, fmt.Errorf("connect to the echo server: %w", err)
 	}
@@ -61,6 +64,5 @@ func medianTime(samples int, do func() error) (time.Duration, error) {
 		}
 		times[i] = time.Since(begun)
 	}
-	sortDurations(times)
-	return quantile(times, 0.5), nil
+	return percentile.Of(times, 50), nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/scratch"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 // Config specifies which store a benchmark uses and how the benchmark starts its child processes.
@@ -183,7 +184,7 @@ func (r *run) open(ctx context.Context) error {
 		return err
 	}
 	_, embedded := r.target.(*raftTarget)
-	if spec := r.w.taskLoad(); spec.latency != (latency{}) || spec.metered && embedded {
+	if spec := r.w.taskLoad(); spec.latency != (tcpproxy.Latency{}) || spec.metered && embedded {
 		t, ok := r.target.(delayTarget)
 		if !ok {
 			return fmt.Errorf(`the %s workload puts a proxy in front of the store, so it needs its own server; use "raft:3", or "redis" or "etcd" with "--start"`, r.w.TaskLoad)

@@ -5,15 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/localport"
+	"github.com/belfry-io/belfry/internal/localserver"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 const (
@@ -43,14 +43,14 @@ func serverScheme(kind string) string {
 // A serverGroup holds the server processes of one store.
 type serverGroup struct {
 	scheme  string
-	members []*Server
+	members []*localserver.Temporary
 	peers   *localport.Reservation // the addresses for the traffic between etcd members; nil for Redis
-	proxies []*delayProxy          // delay that traffic; empty if the members connect directly
+	proxies []*tcpproxy.Proxy      // delay that traffic; empty if the members connect directly
 }
 
 // startServers starts the store with a name that Servers lists. The latency applies between
 // the members of an etcd cluster.
-func startServers(ctx context.Context, programs map[string]string, kind string, l latency) (*serverGroup, error) {
+func startServers(ctx context.Context, programs map[string]string, kind string, l tcpproxy.Latency) (*serverGroup, error) {
 	if !slices.Contains(Servers(), kind) {
 		return nil, &core.FieldError{Field: "backend", Problem: fmt.Sprintf("%q cannot be started", kind), Remedy: "use one of " + strings.Join(Servers(), ", ")}
 	}
@@ -59,11 +59,13 @@ func startServers(ctx context.Context, programs map[string]string, kind string, 
 	var err error
 	switch kind {
 	case "etcd":
-		err = g.addEtcd(ctx, etcd, 1, latency{})
+		err = g.addEtcd(ctx, etcd, 1, tcpproxy.Latency{})
 	case etcdCluster:
 		err = g.addEtcd(ctx, etcd, 3, l)
 	default:
-		err = g.add(ctx, kind, cmp.Or(programs["redis-server"], "redis-server"), func(dir, addr string) []string { return redisArgs(kind, dir, addr) })
+		err = g.add(ctx, cmp.Or(programs["redis-server"], "redis-server"), func(dir, addr string) []string {
+			return localserver.RedisArgs(dir, addr, redisPersistence(kind)...)
+		})
 	}
 	if err != nil {
 		return nil, errors.Join(err, g.end())
@@ -72,23 +74,31 @@ func startServers(ctx context.Context, programs map[string]string, kind string, 
 }
 
 // addEtcd starts the members of an etcd cluster. They accept connections before they have a leader.
-func (g *serverGroup) addEtcd(ctx context.Context, program string, members int, l latency) (err error) {
+func (g *serverGroup) addEtcd(ctx context.Context, program string, members int, l tcpproxy.Latency) (err error) {
 	if g.peers, err = localport.Reserve(2 * members); err != nil {
 		return fmt.Errorf("choose the addresses of the etcd members: %w", err)
 	}
 	advertised := g.peers.Addrs[:members]
+	cluster := make([]localserver.EtcdPeer, members)
+	for n, addr := range advertised {
+		cluster[n] = localserver.EtcdPeer{Name: fmt.Sprint("member", n), URL: "http://" + addr}
+	}
+	settings := []string{"--log-level", "error", "--quota-backend-bytes", "8589934592", "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1m"}
 	for n, listen := range advertised {
 		// Members send their messages as the replies of streams, so a delay of only the replies would
 		// apply twice in each round trip.
-		if l.request > 0 {
+		if l.Request > 0 {
 			listen = g.peers.Addrs[members+n]
-			proxy, err := startDelayProxy(ctx, advertised[n], listen, l)
+			proxy, err := tcpproxy.Start(ctx, advertised[n], listen, l)
 			if err != nil {
 				return err
 			}
 			g.proxies = append(g.proxies, proxy)
 		}
-		if err := g.add(ctx, "etcd", program, func(dir, addr string) []string { return etcdArgs(dir, addr, listen, advertised, n) }); err != nil {
+		err := g.add(ctx, program, func(dir, addr string) []string {
+			return slices.Concat(localserver.EtcdMemberArgs(dir, cluster[n], cluster), localserver.EtcdListenArgs("http://"+addr, "http://"+listen), settings)
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -96,13 +106,9 @@ func (g *serverGroup) addEtcd(ctx context.Context, program string, members int, 
 }
 
 // add starts one server, whose arguments depend on its directory and its address for clients.
-func (g *serverGroup) add(ctx context.Context, kind, program string, args func(dir, addr string) []string) error {
-	path, err := exec.LookPath(program)
-	if err != nil {
-		return fmt.Errorf("start %s: %w", kind, err)
-	}
-	s, err := StartServer(ctx, kind, func(dir string, hosts []string) (*exec.Cmd, error) {
-		return exec.CommandContext(context.WithoutCancel(ctx), path, args(dir, hosts[0])...), nil //nolint:gosec // the user chose this program
+func (g *serverGroup) add(ctx context.Context, program string, args func(dir, addr string) []string) error {
+	s, err := localserver.StartTemporary(ctx, g.scheme, func(dir, addr string) (*exec.Cmd, error) {
+		return exec.CommandContext(context.WithoutCancel(ctx), program, args(dir, addr)...), nil
 	})
 	if err != nil {
 		return err
@@ -111,31 +117,14 @@ func (g *serverGroup) add(ctx context.Context, kind, program string, args func(d
 	return nil
 }
 
-// etcdArgs returns the command-line arguments of member n.
-func etcdArgs(dir, addr, listenPeer string, peers []string, n int) []string {
-	cluster := make([]string, len(peers))
-	for i, peer := range peers {
-		cluster[i] = fmt.Sprintf("member%d=http://%s", i, peer)
-	}
-	name, peer, _ := strings.Cut(cluster[n], "=")
-	client := "http://" + addr
-	return []string{
-		"--name", name, "--data-dir", filepath.Join(dir, "data"), "--listen-client-urls", client, "--advertise-client-urls", client,
-		"--listen-peer-urls", "http://" + listenPeer, "--initial-advertise-peer-urls", peer, "--initial-cluster", strings.Join(cluster, ","),
-		"--log-level", "error", "--quota-backend-bytes", "8589934592", "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1m",
-	}
-}
-
-func redisArgs(kind, dir, addr string) []string {
-	_, port, _ := net.SplitHostPort(addr)
-	args := []string{"--port", port, "--bind", "127.0.0.1", "--dir", dir, "--save", "", "--maxmemory-policy", "noeviction"}
+func redisPersistence(kind string) []string {
 	switch kind {
 	case "redis-aof":
-		return append(args, "--appendonly", "yes", "--appendfsync", "everysec")
+		return []string{"--appendfsync", "everysec"}
 	case "redis-always":
-		return append(args, "--appendonly", "yes", "--appendfsync", "always")
+		return []string{"--appendfsync", "always"}
 	}
-	return append(args, "--appendonly", "no")
+	return []string{"--appendonly", "no"}
 }
 
 // url returns the store's backend URL.
@@ -154,10 +143,10 @@ func (g *serverGroup) url() string {
 func (g *serverGroup) end() error {
 	errs := make([]error, len(g.members))
 	for i, s := range g.members {
-		errs[i] = s.End(syscall.SIGKILL)
+		errs[i] = s.Remove(syscall.SIGKILL)
 	}
 	for _, proxy := range g.proxies {
-		proxy.close()
+		proxy.Close()
 	}
 	g.peers.Release()
 	return errors.Join(errs...)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // limitRequest tells a host to load its store as heavily as possible, without a scheduler.
@@ -67,8 +68,7 @@ func (h *host) limit(ctx context.Context, o limitRequest) (*limitResponse, error
 		a.Refused += c.refused
 		took = append(took, c.took...)
 	}
-	sortDurations(took)
-	a.P50, a.P99 = millis(quantile(took, 0.5)), millis(quantile(took, 0.99))
+	a.P50, a.P99 = millis(percentile.Of(took, 50)), millis(percentile.Of(took, 99))
 	if err := h.together(func(c *caller) error { return c.remove(ctx) }); err != nil {
 		return nil, fmt.Errorf("remove records: %w", err)
 	}

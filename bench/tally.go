@@ -2,7 +2,6 @@ package bench
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -49,7 +48,7 @@ func count(w *Workload, window, bounds span, ahead time.Duration, pods [][]recor
 		t.job(w.schedule(n, bounds.From), n, within, ahead, mine)
 	}
 	t.unexpected += len(all) // the remaining records belong to unknown jobs
-	sortDurations(t.late)
+	slices.Sort(t.late)
 	return t
 }
 
@@ -134,16 +133,4 @@ func intersect(a, b span) span {
 		a.To = b.To
 	}
 	return a
-}
-
-func sortDurations(d []time.Duration) { slices.Sort(d) }
-
-// quantile returns the q-quantile (0 to 1) of sorted values, using the nearest-rank method. It
-// returns 0 if there are no values.
-func quantile(ascending []time.Duration, q float64) time.Duration {
-	if len(ascending) == 0 {
-		return 0
-	}
-	rank := int(math.Ceil(q * float64(len(ascending))))
-	return ascending[min(max(rank, 1), len(ascending))-1]
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // begin returns a fixed time on a whole second.
@@ -162,8 +164,8 @@ func TestCountTakesClocksIntoAccount(t *testing.T) {
 	w := workloadForTest()
 	window := span{From: begin(), To: begin().Add(2 * time.Second)}
 	pods := perfectRecords(&w, window)
-	if got := count(&w, window, window, time.Second, pods); quantile(got.late, 0.5) != time.Second+time.Millisecond || got.early != 0 {
-		t.Errorf("ahead by a second: p50 %v, %d early", quantile(got.late, 0.5), got.early)
+	if got := count(&w, window, window, time.Second, pods); percentile.Of(got.late, 50) != time.Second+time.Millisecond || got.early != 0 {
+		t.Errorf("ahead by a second: p50 %v, %d early", percentile.Of(got.late, 50), got.early)
 	}
 	if got := count(&w, window, window, -time.Second, pods); got.early != got.executions {
 		t.Errorf("behind by a second: %d of %d early", got.early, got.executions)
@@ -183,36 +185,5 @@ func TestCountOfDuplicatesUsesTheFirst(t *testing.T) {
 	got := count(&w, window, window, 0, [][]record{{late}, {x}})
 	if !reflect.DeepEqual(got.late, []time.Duration{time.Millisecond}) || !reflect.DeepEqual(got.perPod, []int{1, 1}) {
 		t.Errorf("lateness %v, pods %v", got.late, got.perPod)
-	}
-}
-
-func TestQuantile(t *testing.T) {
-	t.Parallel()
-	hundred := make([]time.Duration, 100)
-	for i := range hundred {
-		hundred[i] = time.Duration(i + 1)
-	}
-	for _, c := range []struct {
-		of   []time.Duration
-		q    float64
-		want time.Duration
-	}{
-		{nil, 0.5, 0},
-		{hundred[:1], 0, 1},
-		{hundred[:1], 1, 1},
-		{hundred[:2], 0.5, 1},
-		{hundred[:2], 0.51, 2},
-		{hundred[:3], 0.5, 2},
-		{hundred[:10], 0.99, 10},
-		{hundred, 0, 1},
-		{hundred, 0.5, 50},
-		{hundred, 0.9, 90},
-		{hundred, 0.99, 99},
-		{hundred, 0.991, 100},
-		{hundred, 1, 100},
-	} {
-		if got := quantile(c.of, c.q); got != c.want {
-			t.Errorf("quantile %v of %d values: %d, want %d", c.q, len(c.of), got, c.want)
-		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 // A target provides the backend-specific operations that a run needs beyond [core.Store]: an
@@ -34,8 +35,8 @@ type target interface {
 
 // A delayTarget is a target that can simulate network latency.
 type delayTarget interface {
-	// addLatency puts a [delayProxy] between the pods and the store. Call it before the pods start.
-	addLatency(ctx context.Context, l latency) error
+	// addLatency puts a proxy between the pods and the store. Call it before the pods start.
+	addLatency(ctx context.Context, l tcpproxy.Latency) error
 }
 
 // A Meter reads statistics from a store's server. The statistics cover the whole server, including

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,8 @@ import (
 	"github.com/belfry-io/belfry/backend/raft"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/localport"
+	"github.com/belfry-io/belfry/internal/localserver"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 // raftTarget is an embedded Raft cluster formed by the run's pods. Each member has its own
@@ -23,7 +24,7 @@ type raftTarget struct {
 	dir     string
 	members *localport.Reservation // the first pods are members, and the rest are clients
 
-	proxies []*delayProxy
+	proxies []*tcpproxy.Proxy
 	listen  *localport.Reservation // the addresses of the members behind the proxies; nil without proxies
 }
 
@@ -67,21 +68,21 @@ func (s *raftTarget) pod(n int) string {
 	if n >= len(s.members.Addrs) {
 		return s.address()
 	}
-	q := url.Values{"dir": {filepath.Join(s.dir, strconv.Itoa(n))}, "advertise": {s.members.Addrs[n]}, "leave": {"false"}}
+	listen := ""
 	if s.listen != nil {
-		q.Set("listen", s.listen.Addrs[n])
+		listen = s.listen.Addrs[n]
 	}
-	return s.address() + "?" + q.Encode()
+	return localserver.RaftMemberURL(s.address(), filepath.Join(s.dir, strconv.Itoa(n)), s.members.Addrs[n], listen) + "&leave=false"
 }
 
 // addLatency starts a proxy on each advertised address, because clients discover those addresses
 // and would bypass any other proxy. The messages between members are therefore delayed too.
-func (s *raftTarget) addLatency(ctx context.Context, l latency) (err error) {
+func (s *raftTarget) addLatency(ctx context.Context, l tcpproxy.Latency) (err error) {
 	if s.listen, err = localport.Reserve(len(s.members.Addrs)); err != nil {
 		return fmt.Errorf("choose the listen addresses of the Raft members: %w", err)
 	}
 	for i, advertised := range s.members.Addrs {
-		proxy, err := startDelayProxy(ctx, advertised, s.listen.Addrs[i], l)
+		proxy, err := tcpproxy.Start(ctx, advertised, s.listen.Addrs[i], l)
 		if err != nil {
 			return err
 		}
@@ -146,7 +147,7 @@ func (s *raftTarget) clean(context.Context) error { return nil } // close remove
 
 func (s *raftTarget) close() error {
 	for _, proxy := range s.proxies {
-		proxy.close()
+		proxy.Close()
 	}
 	s.listen.Release()
 	s.members.Release()

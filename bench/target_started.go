@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"strings"
+
+	"github.com/belfry-io/belfry/internal/localserver"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 // A startedTarget is a store whose servers the run started. Closing it stops the servers and deletes
@@ -12,7 +15,7 @@ type startedTarget struct {
 	target
 
 	servers *serverGroup
-	proxies []*delayProxy // empty if the pods connect directly
+	proxies []*tcpproxy.Proxy // empty if the pods connect directly
 }
 
 // openStarted starts the servers of a store and opens a target on them.
@@ -28,9 +31,9 @@ func openStarted(ctx context.Context, c *Config, kind, run string, w *Workload) 
 	return &startedTarget{target: inner, servers: servers}, nil
 }
 
-func (s *startedTarget) addLatency(ctx context.Context, l latency) error {
+func (s *startedTarget) addLatency(ctx context.Context, l tcpproxy.Latency) error {
 	for _, server := range s.servers.members {
-		proxy, err := startDelayProxy(ctx, "127.0.0.1:0", server.Addr, l)
+		proxy, err := tcpproxy.Start(ctx, "127.0.0.1:0", server.Addr, l)
 		if err != nil {
 			return err
 		}
@@ -41,18 +44,18 @@ func (s *startedTarget) addLatency(ctx context.Context, l latency) error {
 
 func (s *startedTarget) pod(n int) string {
 	var pairs []string
-	for _, proxy := range s.proxies {
-		pairs = append(pairs, proxy.server, proxy.addr())
+	for i, proxy := range s.proxies {
+		pairs = append(pairs, s.servers.members[i].Addr, proxy.Addr)
 	}
 	return strings.NewReplacer(pairs...).Replace(s.target.pod(n))
 }
 
 // leader returns the server that orders the store's writes, and a description of that server.
-func (s *startedTarget) leader(ctx context.Context) (*Server, string, error) {
+func (s *startedTarget) leader(ctx context.Context) (*localserver.Temporary, string, error) {
 	members := s.servers.members
 	etcd, ok := s.target.(*etcdTarget)
 	if !ok || len(members) == 1 {
-		return members[0], members[0].kind, nil
+		return members[0], s.servers.scheme, nil
 	}
 	all, err := etcd.scrape(ctx)
 	if err != nil {
@@ -70,7 +73,7 @@ func (s *startedTarget) clean(context.Context) error { return nil }
 
 func (s *startedTarget) close() error {
 	for _, proxy := range s.proxies {
-		proxy.close()
+		proxy.Close()
 	}
 	return errors.Join(s.target.close(), s.servers.end())
 }

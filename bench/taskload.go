@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 // A TaskLoad selects a named task workload for a [Comparison]. The package's README describes the
@@ -41,15 +42,15 @@ type taskLoadSpec struct {
 	tasks, etcdTasks int // default sizes
 	run              func(*taskLoadRun, context.Context) error
 
-	handler     time.Duration // how long each task runs
-	retention   time.Duration // 0 selects the scheduler's default
-	eager       bool          // every process runs tasks from its start, so the pods can share a memory store
-	sustained   bool          // runs for Workload.Window, and only on belfry
-	raftClients bool          // the pods are not Raft members, which separates their memory from Raft's data
-	stream      bool          // execution records go straight to disk, so they use none of the pod's memory
-	redisOnly   bool          // the measures come from Redis's command statistics
-	metered     bool          // measures the store's traffic, which needs proxies on Raft
-	latency     latency       // simulated network latency of the store
+	handler     time.Duration    // how long each task runs
+	retention   time.Duration    // 0 selects the scheduler's default
+	eager       bool             // every process runs tasks from its start, so the pods can share a memory store
+	sustained   bool             // runs for Workload.Window, and only on belfry
+	raftClients bool             // the pods are not Raft members, which separates their memory from Raft's data
+	stream      bool             // execution records go straight to disk, so they use none of the pod's memory
+	redisOnly   bool             // the measures come from Redis's command statistics
+	metered     bool             // measures the store's traffic, which needs proxies on Raft
+	latency     tcpproxy.Latency // simulated network latency of the store
 	groups      grouping
 	dispatch    dispatchSpec // zero except in a dispatch workload
 }

@@ -76,7 +76,7 @@ func (r *taskLoadRun) readStore(ctx context.Context) (Reading, error) {
 			return Reading{}, fmt.Errorf("cannot read the CPU time of a Raft member: %w", err)
 		}
 		total.CPU += a.CPU
-		total.BytesOut += proxy.replied.Load()
+		total.BytesOut += proxy.ReplyBytes()
 	}
 	return total, nil
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
+	"github.com/belfry-io/belfry/internal/base/percentile"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 const (
@@ -53,7 +55,7 @@ func waitSpec(name string, pods, workers int, meanLength time.Duration) taskLoad
 func busySpec(name string, tasks int, groups grouping) taskLoadSpec {
 	return taskLoadSpec{
 		name: name, tasks: tasks, etcdTasks: tasks, run: (*taskLoadRun).busy, raftClients: true,
-		groups: groups, latency: latency{reply: 2 * time.Millisecond},
+		groups: groups, latency: tcpproxy.Latency{Reply: 2 * time.Millisecond},
 		dispatch: dispatchSpec{pods: 4, workers: 10, warmup: 5 * time.Second, window: 6 * time.Second, taskLength: 20 * time.Millisecond},
 	}
 }
@@ -102,10 +104,9 @@ func (r *taskLoadRun) waits(ctx context.Context) error {
 	for i, x := range ran {
 		waits[i] = time.Duration(x.start - x.fire)
 	}
-	sortDurations(waits)
-	r.measures[figure.TaskDelayP50] = millis(quantile(waits, 0.5))
-	r.measures[figure.TaskDelayP90] = millis(quantile(waits, 0.9))
-	r.measures[figure.TaskDelayP99] = millis(quantile(waits, 0.99))
+	r.measures[figure.TaskDelayP50] = millis(percentile.Of(waits, 50))
+	r.measures[figure.TaskDelayP90] = millis(percentile.Of(waits, 90))
+	r.measures[figure.TaskDelayP99] = millis(percentile.Of(waits, 99))
 	return nil
 }
 

@@ -3,8 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -83,41 +81,11 @@ func TestSubmitRandomLoad(t *testing.T) {
 	})
 }
 
-// TestDelayProxy checks that a reply is delayed, and arrives although the server has disconnected.
-func TestDelayProxy(t *testing.T) {
-	t.Parallel()
-	server, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer server.Close()
-	go func() {
-		if conn, err := server.Accept(); err == nil {
-			_, _ = io.WriteString(conn, "hello")
-			_ = conn.Close()
-		}
-	}()
-	proxy, err := startDelayProxy(t.Context(), "127.0.0.1:0", server.Addr().String(), latency{reply: 20 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer proxy.close()
-	begun := time.Now()
-	client, err := net.Dial("tcp", proxy.addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	if got, err := io.ReadAll(client); err != nil || string(got) != "hello" || time.Since(begun) < proxy.latency.reply {
-		t.Errorf("got %q after %v: %v", got, time.Since(begun), err)
-	}
-}
-
 // TestRoundTrip checks that both directions are delayed. A busy machine can only add to the time.
 func TestRoundTrip(t *testing.T) {
 	t.Parallel()
 	l := networkSpec().latency
-	if got, err := measureRoundTrip(t.Context(), l); err != nil || got < l.request+l.reply {
+	if got, err := measureRoundTrip(t.Context(), l); err != nil || got < l.Request+l.Reply {
 		t.Errorf("got %v, %v", got, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
+	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
 const (
@@ -21,7 +22,7 @@ func networkSpec() taskLoadSpec {
 	return taskLoadSpec{
 		name: figure.NetworkLoad, tasks: 500, etcdTasks: 500, run: (*taskLoadRun).network,
 		groups:   grouping{name: "hooks", count: 1, limit: 1, ordered: true},
-		latency:  latency{request: networkRoundTrip / 2, reply: networkRoundTrip / 2},
+		latency:  tcpproxy.Latency{Request: networkRoundTrip / 2, Reply: networkRoundTrip / 2},
 		dispatch: dispatchSpec{pods: 4, workers: 10, warmup: 3 * time.Second},
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // A taskLoadRun is one run of a named task workload. Its pods can submit tasks from the beginning,
@@ -209,8 +210,7 @@ func setRate(m figure.Measures, name figure.Measure, n int, period span) {
 // setP99 sets a measure to the 99th percentile of the delays, unless there are none.
 func setP99(m figure.Measures, name figure.Measure, delays []time.Duration) {
 	if len(delays) > 0 {
-		sortDurations(delays)
-		m[name] = millis(max(quantile(delays, 0.99), 0))
+		m[name] = millis(max(percentile.Of(delays, 99), 0))
 	}
 }
 
@@ -218,7 +218,6 @@ func setP99(m figure.Measures, name figure.Measure, delays []time.Duration) {
 // are none.
 func setPercentiles(m figure.Measures, p50, p99 figure.Measure, delays []time.Duration) {
 	if len(delays) > 0 {
-		sortDurations(delays)
-		m[p50], m[p99] = millis(quantile(delays, 0.5)), millis(quantile(delays, 0.99))
+		m[p50], m[p99] = millis(percentile.Of(delays, 50)), millis(percentile.Of(delays, 99))
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // A Report is the result of checking one test run. The JSON encoding contains everything in the
@@ -143,9 +145,8 @@ func measure(records []Record) Lateness {
 		return Lateness{}
 	}
 	slices.Sort(late)
-	rank := func(percent int) time.Duration { return late[(len(late)*percent+99)/100-1] } // nearest-rank percentile
 	return Lateness{
-		Count: len(late), Min: late[0], P50: rank(50), P90: rank(90), P99: rank(99), Max: late[len(late)-1],
+		Count: len(late), Min: late[0], P50: percentile.Of(late, 50), P90: percentile.Of(late, 90), P99: percentile.Of(late, 99), Max: late[len(late)-1],
 	}
 }
 

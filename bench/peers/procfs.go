@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/belfry-io/belfry/bench"
+	"github.com/belfry-io/belfry/internal/localserver"
 )
 
 // clockTicks is the number of kernel clock ticks per second. It is the same on every Linux
@@ -20,11 +21,11 @@ const clockTicks = 100
 
 // A silentServer is a server that does not report its own CPU time. The time is read from /proc
 // instead.
-type silentServer struct{ *bench.Server }
+type silentServer struct{ *localserver.Temporary }
 
 // Read implements [bench.Meter].
 func (s silentServer) Read(context.Context) (bench.Reading, error) {
-	cpu, err := treeCPU(s.PID())
+	cpu, err := treeCPU(s.Cmd.Process.Pid)
 	return bench.Reading{CPU: cpu}, err
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/bench"
 	"github.com/belfry-io/belfry/bench/figure"
+	"github.com/belfry-io/belfry/internal/localserver"
 )
 
 // natsServer is a nats-server process with JetStream and one work queue.
@@ -28,8 +29,8 @@ func startNATS(ctx context.Context) (bench.PeerStore, error) {
 		return nil, fmt.Errorf(`%w; use "make bench-tasks", which installs the server`, err)
 	}
 	s := &natsServer{}
-	s.Server, err = bench.StartServer(ctx, "nats", func(dir string, hosts []string) (*exec.Cmd, error) {
-		host, port, _ := strings.Cut(hosts[0], ":")
+	s.Temporary, err = localserver.StartTemporary(ctx, "nats", func(dir, addr string) (*exec.Cmd, error) {
+		host, port, _ := strings.Cut(addr, ":")
 		//nolint:gosec,noctx // the path comes from LookPath, and Close stops the process
 		return exec.Command(path, "--jetstream", "--store_dir", dir, "--addr", host, "--port", port), nil
 	})
@@ -72,4 +73,4 @@ func (s *natsServer) Facts(context.Context) ([]figure.Fact, error) {
 }
 
 // Close implements [bench.PeerStore].
-func (s *natsServer) Close() error { return s.End(syscall.SIGKILL) }
+func (s *natsServer) Close() error { return s.Remove(syscall.SIGKILL) }

@@ -16,8 +16,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/belfry-io/belfry/bench"
 	"github.com/belfry-io/belfry/bench/figure"
+	"github.com/belfry-io/belfry/internal/localserver"
 )
 
 // postgresServer is a PostgreSQL server with its default settings.
@@ -37,12 +37,12 @@ func startPostgres(ctx context.Context) (*postgresServer, error) {
 		return nil, err
 	}
 	s := &postgresServer{}
-	s.Server, err = bench.StartServer(ctx, "postgres", func(dir string, hosts []string) (*exec.Cmd, error) { return postgresCommand(ctx, bin, dir, hosts[0]) })
+	s.Temporary, err = localserver.StartTemporary(ctx, "postgres", func(dir, addr string) (*exec.Cmd, error) { return postgresCommand(ctx, bin, dir, addr) })
 	if err != nil {
 		return nil, err
 	}
 	if err := s.ready(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("stopped waiting for PostgreSQL: %w", err), s.Close())
+		return nil, errors.Join(fmt.Errorf("start PostgreSQL: %w", err), s.Close())
 	}
 	return s, nil
 }
@@ -75,17 +75,13 @@ func postgresCommand(ctx context.Context, bin, dir, host string) (*exec.Cmd, err
 func (s *postgresServer) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	for {
+	return s.Await(ctx, func(ctx context.Context) error {
 		c, err := pgx.Connect(ctx, s.Address())
-		if err == nil {
-			return errors.Join(c.QueryRow(ctx, `SELECT current_setting('server_version')`).Scan(&s.version), c.Close(ctx))
+		if err != nil {
+			return err
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("connect to PostgreSQL: %w", err)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+		return errors.Join(c.QueryRow(ctx, `SELECT current_setting('server_version')`).Scan(&s.version), c.Close(ctx))
+	})
 }
 
 // unprivileged chooses a non-root user for the server and makes that user the owner of dir, because
@@ -147,4 +143,4 @@ func (s *postgresServer) Facts(context.Context) ([]figure.Fact, error) {
 }
 
 // Close implements [bench.PeerStore].
-func (s *postgresServer) Close() error { return s.End(syscall.SIGINT) }
+func (s *postgresServer) Close() error { return s.Remove(syscall.SIGINT) }

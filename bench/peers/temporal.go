@@ -20,6 +20,7 @@ import (
 
 	"github.com/belfry-io/belfry/bench"
 	"github.com/belfry-io/belfry/bench/figure"
+	"github.com/belfry-io/belfry/internal/localserver"
 )
 
 // temporalQueue is the task queue that all pods poll.
@@ -62,8 +63,8 @@ func openTemporal(ctx context.Context) (bench.PeerStore, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read Temporal's version: %w", err)
 	}
-	s, err := bench.StartServer(ctx, "temporal", func(_ string, hosts []string) (*exec.Cmd, error) {
-		_, port, _ := strings.Cut(hosts[0], ":")
+	s, err := localserver.StartTemporary(ctx, "temporal", func(_, addr string) (*exec.Cmd, error) {
+		_, port, _ := strings.Cut(addr, ":")
 		//nolint:gosec,noctx // the path comes from LookPath, and Close stops the process
 		return exec.Command(path, "server", "start-dev", "--headless", "--ip", "127.0.0.1", "--port", port, "--log-level", "error"), nil
 	})
@@ -82,7 +83,7 @@ func (s *temporalServer) Facts(context.Context) ([]figure.Fact, error) {
 }
 
 // Close implements [bench.PeerStore].
-func (s *temporalServer) Close() error { return s.End(syscall.SIGTERM) }
+func (s *temporalServer) Close() error { return s.Remove(syscall.SIGTERM) }
 
 // temporalWork adapts the benchmark handler to Temporal.
 type temporalWork struct{ pod *bench.PeerPod }

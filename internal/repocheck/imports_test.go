@@ -126,7 +126,7 @@ func rules() []rule {
 
 		// Libraries on top of the engine.
 		{dir: "archive", own: []string{cliptext, ctxtime, "core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
-		{dir: "evidence", own: []string{"core", textfile}},
+		{dir: "evidence", own: []string{"core", "internal/base/percentile", textfile}},
 		{dir: "jobfile", own: []string{cliptext, "core", "internal/base/fastjson", jobfield, jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}},
 		{dir: "internal/strictjson", own: []string{"core"}},
 		{dir: operation, own: []string{"core"}},
@@ -171,7 +171,10 @@ func rules() []rule {
 		{dir: "internal/base/spelling"},
 		{dir: secretref},
 		{dir: "internal/base/localport"},
+		{dir: "internal/base/percentile"},
 		{dir: "internal/base/scratch"},
+		{dir: "internal/localserver", own: []string{"internal/base/localport"}},
+		{dir: "internal/tcpproxy", external: []string{"golang.org/x/sys"}},
 
 		// Programs.
 		{
@@ -179,7 +182,7 @@ func rules() []rule {
 			tests: []string{"github.com/rogpeppe/go-internal", "google.golang.org/grpc", otlp, protobuf},
 		},
 		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli", membudget}},
-		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap, "golang.org/x/sys"}},
+		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap}},
 		{dir: "bench/chart"},
 		{dir: "bench/figure", own: []string{"core"}},
 		{dir: "bench/report", own: []string{"bench/chart", "bench/figure"}},
@@ -192,7 +195,7 @@ func rules() []rule {
 		{dir: "belfrytest", own: []string{ctxtime, "core", "backend/memory", explain, "internal/base/lanewait"}, harness: true},
 		{dir: "backend/backendtest", own: []string{ctxtime, "core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
-		{dir: "internal/testutil/proctest", own: []string{"internal/base/localport", "internal/testutil/syncbuf"}, external: []string{goRedis, "golang.org/x/sys"}, harness: true},
+		{dir: "internal/testutil/proctest", own: []string{"internal/base/localport", "internal/localserver", "internal/tcpproxy", "internal/testutil/syncbuf"}, external: []string{goRedis, "golang.org/x/sys"}, harness: true},
 		{dir: "internal/testutil/bubble", harness: true},
 		{dir: "internal/testutil/powerloss", own: []string{"internal/testutil/proctest"}, external: []string{"golang.org/x/sys"}, harness: true},
 		{dir: "internal/testutil/fieldtest", own: []string{jobfield}, harness: true},
@@ -202,7 +205,7 @@ func rules() []rule {
 		{dir: "internal/testutil/quota", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/faultstore", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/readcount", own: []string{"core"}, harness: true},
-		{dir: "internal/testutil/etcdtest", external: []string{etcd, zap}, harness: true},
+		{dir: "internal/testutil/etcdtest", own: []string{"internal/localserver"}, external: []string{etcd, zap}, harness: true},
 		{
 			dir: "test", own: []string{anything}, harness: true,
 			tests: []string{
@@ -215,7 +218,7 @@ func rules() []rule {
 
 // anyTestMayImport lists the packages and modules that are open to every test file.
 func anyTestMayImport() []string {
-	return []string{"core", "backend", "backend/all", "backend/backendtest", "backend/internal/storetest", "backend/memory", "go.uber.org/goleak"}
+	return []string{"core", "backend", "backend/all", "backend/backendtest", "backend/internal/storetest", "backend/memory", "internal/base/percentile", "go.uber.org/goleak"}
 }
 
 // replacedPackages lists standard packages that only tests and examples may import. Other code uses

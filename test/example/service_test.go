@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/localserver"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -85,7 +86,7 @@ func startService(t *testing.T, bin string, env ...string) *service {
 	}
 	t.Cleanup(func() {
 		if s.Kill(); t.Failed() {
-			t.Log(proctest.Tail(s.log))
+			t.Log(localserver.Tail(s.log))
 		}
 	})
 	waitForListener(t, s.addr, &s.Process)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/localserver"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -68,11 +69,10 @@ func newRaftBackend(t *testing.T, pods int, needs *raftNeeds, options string) *r
 
 func (g *raftBackend) start(i int, bin, name string, args []string) *proctest.Pod {
 	g.t.Helper()
-	query := url.Values{"dir": {g.dirs[i]}, "listen": {g.addrs[i]}, "advertise": {g.addrs[i]}}
+	address := localserver.RaftMemberURL(g.client(), g.dirs[i], g.addrs[i], "")
 	if i >= raftVoters {
-		query.Set("voter", "false")
+		address += "&voter=false"
 	}
-	address := g.client() + "?" + query.Encode()
 	if g.options != "" {
 		address += "&" + g.options
 	}

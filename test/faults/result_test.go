@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // A result holds the measurements of one fault: the figures in its table row and the details that
@@ -40,15 +41,8 @@ type result struct {
 type lateness []time.Duration
 
 // p99 returns the 99th percentile, or 0 if l is empty.
-func (l lateness) p99() time.Duration { return l.percentile(99) }
-func (l lateness) p50() time.Duration { return l.percentile(50) }
-
-func (l lateness) percentile(p int) time.Duration {
-	if len(l) == 0 {
-		return 0
-	}
-	return l[len(l)*p/100]
-}
+func (l lateness) p99() time.Duration { return percentile.Of(l, 99) }
+func (l lateness) p50() time.Duration { return percentile.Of(l, 50) }
 
 // collectResult compares the execution log with the job records, and compares both with the
 // schedules.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/base/percentile"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -69,7 +70,7 @@ func TestRelease_BusyFleet(t *testing.T) {
 		c.enqueue(w, w.duration)
 		task := c.measure(w).per(w.rate)
 		waits := c.checkTasks(time.Second)
-		t.Logf("%.1f calls and %.0f bytes per task; p99 of the wait: %v", task.calls, task.bytes, waits[len(waits)*99/100])
+		t.Logf("%.1f calls and %.0f bytes per task; p99 of the wait: %v", task.calls, task.bytes, percentile.Of(waits, 99))
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -147,8 +148,8 @@ func TestRelease_OrderedTasksAfterAFreezeAndARollingRestart(t *testing.T) {
 		tasks := c.tasks
 		c.checkTasks(freeze + restart)
 		waits := waitsAtHead(tasks, thaw)
-		if p98 := waits[len(waits)*98/100]; p98 > 35*delay {
-			t.Errorf("p98 of the wait at the head of a group is %v, want at most 35 round trips", p98)
+		if p98 := percentile.Of(waits, 98); len(waits) == 0 || p98 > 35*delay {
+			t.Errorf("p98 of %d waits at the head of a group is %v, want at most 35 round trips", len(waits), p98)
 		}
 	})
 }
@@ -164,8 +165,8 @@ func TestRelease_BusyFleetInARollingRestartWithASlowStore(t *testing.T) {
 		load.Wait()
 
 		waits := c.checkTasks(sessionTTL)
-		if p99 := waits[len(waits)*99/100]; p99 > 35*delay {
-			t.Errorf("p99 of the wait is %v, want at most 35 round trips", p99)
+		if p99 := percentile.Of(waits, 99); len(waits) == 0 || p99 > 35*delay {
+			t.Errorf("p99 of %d waits is %v, want at most 35 round trips", len(waits), p99)
 		}
 	})
 }

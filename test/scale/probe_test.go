@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -70,7 +71,6 @@ func (b *bench) reportProbe(log *executionLog, id, name string, began, ended tim
 	if missing > 0 {
 		problem = fmt.Errorf("%w (%d)", errProbeSkipped, missing)
 	}
-	slices.Sort(late)
-	b.duration(name+": p99 lateness", late[len(late)*99/100], 0, nil)
-	b.duration(name+": worst lateness", late[len(late)-1], probeTarget, problem)
+	b.duration(name+": p99 lateness", percentile.Of(late, 99), 0, nil)
+	b.duration(name+": worst lateness", slices.Max(late), probeTarget, problem)
 }

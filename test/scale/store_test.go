@@ -5,7 +5,6 @@ package scale_test
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/localserver"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
@@ -92,8 +92,8 @@ func startRaft(t *testing.T, c *config) *store {
 	s := &store{url: "raft://:the-secret-of-a-benchmark-on-loopback@" + strings.Join(addrs, ",")}
 	members := make([]*child, n)
 	for i, addr := range addrs {
-		query := url.Values{"dir": {filepath.Join(t.TempDir(), "member")}, "listen": {addr}, "advertise": {addr}}
-		members[i] = startChild(t, &childConfig{Name: "member " + addr, Profile: filepath.Join(c.dir, fmt.Sprintf("member-%d.pprof", i)), URL: s.url + "?" + query.Encode()})
+		address := localserver.RaftMemberURL(s.url, filepath.Join(t.TempDir(), "member"), addr, "")
+		members[i] = startChild(t, &childConfig{Name: "member " + addr, Profile: filepath.Join(c.dir, fmt.Sprintf("member-%d.pprof", i)), URL: address})
 		s.pids = append(s.pids, members[i].Pid())
 	}
 	for _, m := range members {

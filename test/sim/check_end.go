@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // measure starts measuring the lateness of the probe jobs.
@@ -38,9 +39,8 @@ func (c *checker) lateness() {
 		c.w.fail("heals", "", "no probe has started since the faults ended")
 		return
 	}
-	slices.Sort(c.late)
-	if p99 := c.late[len(c.late)*99/100]; p99 > maxLateness {
-		c.w.fail("heals", "", "probes are %v late (median %v)", p99, c.late[len(c.late)/2])
+	if p99 := percentile.Of(c.late, 99); p99 > maxLateness {
+		c.w.fail("heals", "", "probes are %v late (median %v)", p99, percentile.Of(c.late, 50))
 	}
 	until := time.Now().Add(-time.Second)
 	for _, id := range slices.Sorted(maps.Keys(c.watched)) {

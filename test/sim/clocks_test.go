@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // TestWrongClocks skews the clocks of two of six pods, one forward and one backward, on a store
@@ -78,7 +79,7 @@ func (c *wrongClocks) script(_ context.Context, n *nemesis) {
 
 func (c *wrongClocks) check(t *testing.T) {
 	t.Helper()
-	before, during := percentile(c.before, 99), percentile(c.during, 99)
+	before, during := percentile.Of(c.before, 99), percentile.Of(c.during, 99)
 	t.Logf("p99 lateness is %v with accurate clocks and %v with skewed clocks", before, during)
 	limit := before + 50*time.Millisecond
 	if !c.push && c.by < 2*time.Second {
@@ -100,14 +101,6 @@ func (c *wrongClocks) check(t *testing.T) {
 			}
 		}
 	}
-}
-
-func percentile(d []time.Duration, n int) time.Duration {
-	if len(d) == 0 {
-		return -1
-	}
-	slices.Sort(d)
-	return d[len(d)*n/100]
 }
 
 // TestWrongClockAmongSilentPods starts a pod whose clock is ahead while the heartbeats of the

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // plain configures a simulation with four pods, the given number of probe jobs and no random
@@ -41,9 +42,8 @@ func TestKill(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	slices.Sort(lates)
-	p99 := lates[len(lates)*99/100]
-	t.Logf("%d starts around a kill: median %v, 99th percentile %v, worst %v", len(lates), lates[len(lates)/2], p99, lates[len(lates)-1])
+	p99 := percentile.Of(lates, 99)
+	t.Logf("%d starts around a kill: median %v, 99th percentile %v, worst %v", len(lates), percentile.Of(lates, 50), p99, slices.Max(lates))
 	if p99 > 500*time.Millisecond {
 		t.Errorf("a killed pod delays others by %v", p99)
 	}

@@ -10,11 +10,12 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/execlog"
 	"github.com/belfry-io/belfry/cli/internal/output"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 const (
 	recentRuns = 16   // runs kept per pod for the view
-	recentLate = 4096 // latency samples kept for the quantiles
+	recentLate = 4096 // latency samples kept for the percentiles
 	heldLines  = 200  // log lines buffered until the terminal is restored
 )
 
@@ -117,7 +118,7 @@ func (l *liveStats) view(now time.Time) *view {
 	for i := range v.pods {
 		v.pods[i].recent = slices.Clone(v.pods[i].recent)
 	}
-	v.p50, v.p99 = quantiles(l.late)
+	v.p50, v.p99 = percentile.Of(l.late, 50), percentile.Of(l.late, 99)
 	v.left = l.phase
 	switch {
 	case l.to.IsZero():
@@ -135,14 +136,4 @@ func (l *liveStats) view(now time.Time) *view {
 // wholeSeconds rounds d up to whole seconds, so that "0s left" never appears early.
 func wholeSeconds(d time.Duration) time.Duration {
 	return (d + time.Second - 1).Truncate(time.Second)
-}
-
-// quantiles returns the median and the 99th percentile.
-func quantiles(all []time.Duration) (p50, p99 time.Duration) {
-	if len(all) == 0 {
-		return 0, 0
-	}
-	sorted := slices.Sorted(slices.Values(all))
-	last := len(sorted) - 1
-	return sorted[last/2], sorted[(last*99+99)/100]
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -77,9 +77,8 @@ func TestHeavy_KilledPodDelaysTheOthersLittle(t *testing.T) {
 				late = append(late, r.At.Sub(r.Fire))
 			}
 		}
-		slices.Sort(late)
-		if p99 := late[len(late)*99/100]; p99 > 500*time.Millisecond {
-			t.Errorf("p99 lateness after the kill is %v", p99)
+		if p99 := percentile.Of(late, 99); len(late) == 0 || p99 > 500*time.Millisecond {
+			t.Errorf("p99 lateness of %d runs after the kill is %v", len(late), p99)
 		}
 		if err := running[2].WaitForExit(); !errors.Is(err, core.ErrClosed) {
 			t.Errorf("the killed pod's Run returned %v", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
@@ -99,8 +100,7 @@ func TestHeavy_TasksWaitLittleLongerThanInOneSharedQueue(t *testing.T) {
 		for _, run := range c.Ran("") {
 			delays = append(delays, run.At.Sub(modelStart[run.Job]))
 		}
-		slices.Sort(delays)
-		if p98 := delays[len(delays)*98/100]; len(delays) != tasks || p98 > 30*roundTrip {
+		if p98 := percentile.Of(delays, 98); len(delays) != tasks || p98 > 30*roundTrip {
 			t.Errorf("%d of %d tasks have started, and 2%% of them more than %v later than in the model", len(delays), tasks, p98)
 		}
 	})

@@ -2,9 +2,10 @@ package etcdtest
 
 import (
 	"net"
-	"strings"
+	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/localserver"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
@@ -31,18 +32,15 @@ func (m *Member) assignAddrs() {
 // enough for a busy machine.
 func (m *Member) args() []string {
 	e := m.cluster
-	client, peer := e.scheme("http")+m.Addr, e.scheme("http")+m.PeerAddr
 	election := "1000" // in milliseconds
 	if e.o.Steady {
 		election = "6000"
 	}
-	args := []string{
-		"--name", m.Name, "--data-dir", m.data(), "--logger", "zap", "--log-outputs", "stderr",
-		"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
-		"--initial-advertise-peer-urls", peer, "--initial-cluster", e.initial(), "--initial-cluster-token", etcdToken,
-		"--heartbeat-interval", "100", "--election-timeout", election,
+	args := slices.Concat(m.identityArgs(), localserver.EtcdListenArgs(e.scheme("http")+m.Addr, m.peer().URL), e.tlsArgs(m))
+	args = append(args, "--logger", "zap", "--log-outputs", "stderr", "--heartbeat-interval", "100", "--election-timeout", election)
+	if m.learner {
+		args = append(args, "--initial-cluster-state", "existing")
 	}
-	args = append(args, e.tlsArgs(m)...)
 	if e.o.NoFsync {
 		args = append(args, "--unsafe-no-fsync")
 	}
@@ -67,13 +65,20 @@ func (e *Cluster) tlsArgs(m *Member) []string {
 	return args
 }
 
-// initial returns the value of the --initial-cluster flag.
-func (e *Cluster) initial() string {
-	var all []string
-	for _, m := range e.Members {
-		all = append(all, m.Name+"="+e.scheme("http")+m.PeerAddr)
+// identityArgs returns the flags that identify the member and its cluster.
+func (m *Member) identityArgs() []string {
+	var all []localserver.EtcdPeer
+	for _, other := range m.cluster.Members {
+		all = append(all, other.peer())
 	}
-	return strings.Join(all, ",")
+	if m.learner {
+		all = append(all, m.peer())
+	}
+	return localserver.EtcdMemberArgs(m.Dir, m.peer(), all)
+}
+
+func (m *Member) peer() localserver.EtcdPeer {
+	return localserver.EtcdPeer{Name: m.Name, URL: m.cluster.scheme("http") + m.PeerAddr}
 }
 
 // scheme returns the URL prefix for name, with an "s" appended if the cluster uses TLS.

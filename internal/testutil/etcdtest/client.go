@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -89,11 +87,8 @@ func within(limit time.Duration, c *clientv3.Client, f func(context.Context, *cl
 // Ready waits until the member serves a linearizable read, which requires a leader. It returns an
 // error if that takes longer than limit.
 func (m *Member) Ready(limit time.Duration) error {
-	err := m.ask(limit, func(ctx context.Context, c *clientv3.Client) error {
-		return waitfor.Poll(ctx, func() error {
-			if !m.Running() {
-				return nil
-			}
+	return m.ask(limit, func(ctx context.Context, c *clientv3.Client) error {
+		return m.AwaitServer(ctx, func(ctx context.Context) error {
 			try, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
 			_, err := c.Get(try, "health")
@@ -103,13 +98,6 @@ func (m *Member) Ready(limit time.Duration) error {
 			return err
 		})
 	})
-	if !m.Running() {
-		err = errors.New("the process exited unexpectedly")
-	}
-	if err != nil {
-		return fmt.Errorf("member %s at %s: %w\n%s", m.Name, m.Addr, err, proctest.Tail(m.logFile()))
-	}
-	return nil
 }
 
 // status returns the member's status. It responds quickly even if there is no leader.

@@ -9,9 +9,6 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// etcdToken is the default value of --initial-cluster-token, from which etcd derives its IDs.
-const etcdToken = "belfry"
-
 // Options configures [Start]. The zero value is a single member without TLS or authentication.
 type Options struct {
 	Members int      // number of members; 0 means 1
@@ -57,9 +54,7 @@ func Start(t testing.TB, o Options) *Cluster {
 		t.Cleanup(m.cleanup)
 		m.assignAddrs()
 	}
-	if err := e.startAll(); err != nil {
-		t.Fatalf("start etcd: %v", err)
-	}
+	e.Start()
 	return e
 }
 
@@ -67,27 +62,16 @@ func (e *Cluster) member(name string, version Version, binary string) *Member {
 	return &Member{Process: proctest.NewProcess(e.t, "etcd member "+name), t: e.t, Dir: e.t.TempDir(), Name: name, cluster: e, version: version, binary: binary}
 }
 
-// startAll starts every stopped member and then waits until all are ready. It starts them together
-// because they need a quorum.
-func (e *Cluster) startAll() error {
-	for _, m := range e.Members {
-		if m.Running() {
-			continue
-		}
-		if err := m.begin(); err != nil {
-			return err
-		}
-	}
-	return e.healthy()
-}
-
 // Start restarts the stopped members with their existing data and waits until all members are
-// ready.
+// ready. It starts them together because they need a quorum.
 func (e *Cluster) Start() {
 	e.t.Helper()
-	if err := e.startAll(); err != nil {
-		e.t.Fatalf("restart etcd: %v", err)
+	for _, m := range e.Members {
+		if !m.Running() {
+			m.Launch()
+		}
 	}
+	e.Healthy()
 }
 
 // Kill kills all members with SIGKILL.
@@ -100,24 +84,17 @@ func (e *Cluster) Kill() {
 // Healthy waits until every running member serves a linearizable read.
 func (e *Cluster) Healthy() {
 	e.t.Helper()
-	if err := e.healthy(); err != nil {
-		e.t.Fatal(err)
-	}
-}
-
-func (e *Cluster) healthy() error {
 	for _, m := range e.Members {
 		if !m.Running() && m.Done() != nil && !m.Expected {
-			return fmt.Errorf("member %s exited unexpectedly:\n%s", m.Name, proctest.Tail(m.logFile()))
+			e.t.Fatalf("member %s exited unexpectedly:\n%s", m.Name, m.ServerLog())
 		}
 		if !m.Running() || m.Paused {
 			continue
 		}
 		if err := m.Ready(waitfor.Limit); err != nil {
-			return err
+			e.t.Fatal(err)
 		}
 	}
-	return nil
 }
 
 // URL returns the belfry backend URL of the cluster, with an optional query such as "prefix=a". The

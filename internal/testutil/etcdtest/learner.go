@@ -2,7 +2,6 @@ package etcdtest
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -15,10 +14,9 @@ func (e *Cluster) AddLearner() *Member {
 	m.assignAddrs()
 	ctx, cancel := context.WithTimeout(e.t.Context(), waitfor.Limit)
 	defer cancel()
-	peer := e.scheme("http") + m.PeerAddr
-	_, err := e.Client(e.t).MemberAddAsLearner(ctx, []string{peer})
+	_, err := e.Client(e.t).MemberAddAsLearner(ctx, []string{m.peer().URL})
 	e.must(err)
-	m.joins = []string{"--initial-cluster", fmt.Sprintf("%s,%s=%s", e.initial(), m.Name, peer), "--initial-cluster-state", "existing"}
+	m.learner = true
 	e.t.Cleanup(m.cleanup)
 	m.Launch()
 	waitfor.Condition(e.t, "the learner has caught up", func() bool {

@@ -1,12 +1,10 @@
 package etcdtest
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
 	"syscall"
 	"testing"
 
+	"github.com/belfry-io/belfry/internal/localserver"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -19,7 +17,7 @@ type Member struct {
 	Name     string
 	Addr     string // host:port for clients
 	PeerAddr string // host:port for the other members
-	Dir      string // holds the data and etcd.log
+	Dir      string // holds the data and the log
 
 	t       testing.TB
 	cluster *Cluster
@@ -27,7 +25,7 @@ type Member struct {
 	binary  string
 	host    *proctest.Host // nil if the member listens on loopback
 	cert    proctest.Certificate
-	joins   []string // flags for joining an existing cluster
+	learner bool // joins a running cluster
 }
 
 // Start restarts the member after Kill or Stop, with the same addresses and data. It waits until
@@ -44,28 +42,9 @@ func (m *Member) Start() {
 // Launch is like Start but does not wait until the member is ready.
 func (m *Member) Launch() {
 	m.t.Helper()
-	if err := m.begin(); err != nil {
-		m.t.Fatalf("restart etcd: %v", err)
+	if err := m.BeginServer(m.host.Command(m.binary, m.args()...), m.Dir); err != nil {
+		m.t.Fatalf("start etcd: %v", err)
 	}
-}
-
-// command returns a command that runs the etcd binary on the member's host.
-func (m *Member) command(args ...string) *exec.Cmd {
-	if m.host != nil {
-		return m.host.Command(m.binary, args...)
-	}
-	return exec.Command(m.binary, args...)
-}
-
-func (m *Member) begin() error {
-	cmd := m.command(append(m.args(), m.joins...)...)
-	out, err := os.OpenFile(m.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer out.Close() //nolint:errcheck // the child process has its own descriptor
-	cmd.Stdout, cmd.Stderr = out, out
-	return m.Begin(cmd)
 }
 
 // Upgrade makes the member run the next etcd version when it is started again.
@@ -83,9 +62,8 @@ func (m *Member) Stop() { m.End(syscall.SIGTERM) }
 func (m *Member) cleanup() {
 	m.End(syscall.SIGKILL)
 	if m.t.Failed() {
-		m.t.Logf("end of the log of etcd member %s:\n%s", m.Name, proctest.Tail(m.logFile()))
+		m.t.Logf("end of the log of etcd member %s:\n%s", m.Name, m.ServerLog())
 	}
 }
 
-func (m *Member) data() string    { return filepath.Join(m.Dir, "data") }
-func (m *Member) logFile() string { return filepath.Join(m.Dir, "etcd.log") }
+func (m *Member) data() string { return localserver.EtcdDataDir(m.Dir) }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -62,10 +63,7 @@ func (m *Member) restore(snapshot string, args ...string) {
 	e.t.Helper()
 	m.Kill()
 	e.must(os.RemoveAll(m.data()))
-	out, err := m.command(append([]string{
-		"snapshot", "restore", snapshot, "--name", m.Name, "--data-dir", m.data(), "--initial-cluster", e.initial(),
-		"--initial-advertise-peer-urls", e.scheme("http") + m.PeerAddr, "--initial-cluster-token", etcdToken,
-	}, args...)...).CombinedOutput()
+	out, err := m.host.Command(m.binary, slices.Concat([]string{"snapshot", "restore", snapshot}, m.identityArgs(), args)...).CombinedOutput()
 	if err != nil {
 		e.t.Fatalf("restore a snapshot: %v\n%s", err, out)
 	}

@@ -130,8 +130,13 @@ func (w *Network) join() {
 	w.Hosts = append(w.Hosts, h)
 }
 
-// Command returns a command that runs on the host.
-func (h *Host) Command(name string, args ...string) *exec.Cmd { return h.ns.command(name, args...) }
+// Command returns a command that runs on the host, or in the test's own network if h is nil.
+func (h *Host) Command(name string, args ...string) *exec.Cmd {
+	if h == nil {
+		return exec.Command(name, args...)
+	}
+	return h.ns.command(name, args...)
+}
 
 // Cut drops packets in the given direction between the given hosts and all other hosts. It replaces
 // any earlier partition. Connections stay open, and neither end is notified.

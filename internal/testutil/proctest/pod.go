@@ -125,8 +125,8 @@ func (p *Pod) Die(within time.Duration) {
 	if !p.awaitExit(within) {
 		return
 	}
-	if s, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus); !ok || !s.Signaled() || s.Signal() != syscall.SIGKILL {
-		p.t.Errorf("pod %s has not killed itself but ended with %v", p.Name, p.cmd.ProcessState)
+	if s, ok := p.started.Cmd.ProcessState.Sys().(syscall.WaitStatus); !ok || !s.Signaled() || s.Signal() != syscall.SIGKILL {
+		p.t.Errorf("pod %s has not killed itself but ended with %v", p.Name, p.started.Cmd.ProcessState)
 		return
 	}
 	p.Expected = true
@@ -139,8 +139,8 @@ func (p *Pod) Exit(code int, within time.Duration) {
 	if !p.awaitExit(within) {
 		return
 	}
-	if got := p.cmd.ProcessState.ExitCode(); got != code {
-		p.t.Errorf("pod %s has not ended with code %d but with %v\n%s", p.Name, code, p.cmd.ProcessState, p.out.String())
+	if got := p.started.Cmd.ProcessState.ExitCode(); got != code {
+		p.t.Errorf("pod %s has not ended with code %d but with %v\n%s", p.Name, code, p.started.Cmd.ProcessState, p.out.String())
 		return
 	}
 	p.Expected = true
@@ -155,7 +155,7 @@ func (p *Pod) awaitExit(target time.Duration) bool {
 	case <-time.After(limit):
 		p.t.Errorf("pod %s has not ended within %v", p.Name, limit)
 		return false
-	case <-p.done:
+	case <-p.Done():
 	}
 	if took := time.Since(begin); took > target {
 		timing.Report(p.t, "exit of pod "+p.Name, took, target)
@@ -167,8 +167,7 @@ func (p *Pod) awaitExit(target time.Duration) bool {
 // code.
 func (p *Pod) Wait() {
 	p.t.Helper()
-	<-p.done
-	if p.err != nil && !p.Expected {
-		p.t.Errorf("pod %s: %v\n%s", p.Name, p.err, p.out.String())
+	if err := p.started.Wait(); err != nil && !p.Expected {
+		p.t.Errorf("pod %s: %v\n%s", p.Name, err, p.out.String())
 	}
 }

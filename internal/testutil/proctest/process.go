@@ -1,23 +1,24 @@
 package proctest
 
 import (
-	"errors"
+	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"syscall"
 	"testing"
+
+	"github.com/belfry-io/belfry/internal/localserver"
 )
 
 // A Process is a program started by a test. Its methods fail the test on errors and must be called
 // from the test's goroutine.
 type Process struct {
 	t        testing.TB
-	what     string // name for error messages
-	cmd      *exec.Cmd
-	main     *os.Process   // process that receives signals: the command itself or its child
-	done     chan struct{} // closed when cmd has exited; nil if it was never started
-	err      error         // result of cmd.Wait
-	Expected bool          // whether the test caused or expected the exit
+	what     string               // name for error messages
+	started  *localserver.Process // nil if the process was never started
+	main     *os.Process          // process that receives signals: the command itself or its child
+	Expected bool                 // whether the test caused or expected the exit
 	Paused   bool
 }
 
@@ -28,21 +29,41 @@ func NewProcess(t testing.TB, name string) Process {
 }
 
 // Done returns a channel that is closed when the process exits, or nil if it was never started.
-func (p *Process) Done() <-chan struct{} { return p.done }
+func (p *Process) Done() <-chan struct{} {
+	if p.started == nil {
+		return nil
+	}
+	return p.started.Done()
+}
 
 // Begin starts cmd. It may be called again after the process has exited.
-func (p *Process) Begin(cmd *exec.Cmd) error {
+func (p *Process) Begin(cmd *exec.Cmd) error { return p.BeginServer(cmd, "") }
+
+// BeginServer is like Begin, but appends the output to a log file in dir.
+func (p *Process) BeginServer(cmd *exec.Cmd, dir string) error {
 	ResetChildSignals()
-	if err := cmd.Start(); err != nil {
+	started, err := localserver.Launch(cmd, dir)
+	if err != nil {
 		return err
 	}
-	done := make(chan struct{})
-	p.cmd, p.main, p.done, p.Expected, p.Paused = cmd, cmd.Process, done, false, false
-	go func() {
-		defer close(done)
-		p.err = cmd.Wait() // usually reports termination by a signal
-	}()
+	p.started, p.main, p.Expected, p.Paused = started, cmd.Process, false, false
 	return nil
+}
+
+// AwaitServer waits until ready returns nil. Its error includes the end of the server's log.
+func (p *Process) AwaitServer(ctx context.Context, ready func(context.Context) error) error {
+	if err := p.started.Await(ctx, ready); err != nil {
+		return fmt.Errorf("%s: %w\n%s", p.what, err, p.ServerLog())
+	}
+	return nil
+}
+
+// ServerLog returns the end of the log file of BeginServer.
+func (p *Process) ServerLog() string {
+	if p.started == nil {
+		return ""
+	}
+	return p.started.Log()
 }
 
 // Kill sends SIGKILL and waits for the process to exit. It does nothing if the process is not
@@ -64,18 +85,15 @@ func (p *Process) Resume() {
 }
 
 // Pid returns the ID of the running process.
-func (p *Process) Pid() int { return p.cmd.Process.Pid }
+func (p *Process) Pid() int { return p.started.Cmd.Process.Pid }
 
 // Running reports whether the process has started and not yet exited.
 func (p *Process) Running() bool {
-	if p.done == nil {
-		return false
-	}
 	select {
-	case <-p.done:
+	case <-p.Done():
 		return false
 	default:
-		return true
+		return p.started != nil
 	}
 }
 
@@ -88,11 +106,9 @@ func (p *Process) End(sig os.Signal) {
 	if p.Paused && sig != syscall.SIGKILL {
 		_ = p.main.Signal(syscall.SIGCONT) // a stopped process does not handle signals
 	}
-	if err := p.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := p.started.End(sig); err != nil {
 		p.t.Errorf("signal %s (%d): %v", p.what, p.Pid(), err)
-		return
 	}
-	<-p.done
 }
 
 func (p *Process) signal(sig os.Signal) {
@@ -100,13 +116,4 @@ func (p *Process) signal(sig os.Signal) {
 	if err := p.main.Signal(sig); err != nil {
 		p.t.Fatalf("signal %s (%d): %v", p.what, p.Pid(), err)
 	}
-}
-
-// Tail returns the last 3,000 bytes of a log file, for use in failure messages.
-func Tail(path string) string {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return err.Error()
-	}
-	return string(b[max(0, len(b)-3000):])
 }

@@ -2,15 +2,14 @@ package proctest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/belfry-io/belfry/internal/localserver"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -20,7 +19,7 @@ type Redis struct {
 	Process
 
 	Addr string // host:port
-	Dir  string // holds dump.rdb, appendonlydir and redis.log
+	Dir  string // holds dump.rdb, appendonlydir and the log
 
 	args []string
 	host *Host // nil if the server listens on loopback
@@ -45,17 +44,33 @@ func StartRedisOn(t testing.TB, h *Host, args ...string) *Redis {
 		r.Addr, r.args = net.JoinHostPort(h.Addr, "6379"), append(r.args, "--protected-mode", "no")
 	}
 	t.Cleanup(r.Kill)
-	if err := r.start(); err != nil {
-		t.Fatalf("start redis-server: %v\n%s", err, Tail(r.logFile()))
-	}
+	r.Start()
 	return r
 }
 
 // Start starts the server again after Kill or Stop, at the same address and with the same data.
 func (r *Redis) Start() {
 	r.t.Helper()
-	if err := r.start(); err != nil {
-		r.t.Fatalf("restart redis-server: %v\n%s", err, Tail(r.logFile()))
+	r.startRedis(r.host.Command(r.args[0], localserver.RedisArgs(r.Dir, r.Addr, r.args[1:]...)...), r.Dir, r.Addr)
+}
+
+// startRedis starts a Redis server or a sentinel, and waits until it has loaded its data.
+func (p *Process) startRedis(cmd *exec.Cmd, dir, addr string) {
+	p.t.Helper()
+	if err := p.BeginServer(cmd, dir); err != nil {
+		p.t.Fatalf("start %s: %v", p.what, err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), waitfor.Limit)
+	defer cancel()
+	err := p.AwaitServer(ctx, func(context.Context) error {
+		reply := command(addr, "PING")
+		if strings.HasPrefix(reply, "+PONG") || strings.HasPrefix(reply, "-NOAUTH") { // a server that requires a password is also ready
+			return nil
+		}
+		return fmt.Errorf("the reply to PING is %q", reply)
+	})
+	if err != nil {
+		p.t.Fatal(err)
 	}
 }
 
@@ -70,46 +85,3 @@ func (r *Redis) URL(query string) string {
 	}
 	return u
 }
-
-func (r *Redis) start() error {
-	ip, port, err := net.SplitHostPort(r.Addr)
-	if err != nil {
-		return err
-	}
-	args := []string{
-		"--port", port, "--bind", ip, "--dir", r.Dir, "--logfile", r.logFile(),
-		"--save", "", "--appendonly", "yes",
-	}
-	command := exec.Command
-	if r.host != nil {
-		command = r.host.Command
-	}
-	if err := r.Begin(command(r.args[0], append(args, r.args[1:]...)...)); err != nil {
-		return err
-	}
-	if err := r.ready(); err != nil {
-		r.Kill()
-		return err
-	}
-	return nil
-}
-
-// ready waits until the server has loaded its data and responds to PING.
-func (r *Redis) ready() error {
-	err := waitfor.Poll(context.Background(), func() error {
-		if !r.Running() {
-			return nil
-		}
-		answer := r.Command("PING")
-		if strings.HasPrefix(answer, "+PONG") || strings.HasPrefix(answer, "-NOAUTH") { // a server that requires a password is also ready
-			return nil
-		}
-		return fmt.Errorf("the reply to PING is %q", answer)
-	})
-	if !r.Running() {
-		return errors.New("the server exited during startup")
-	}
-	return err
-}
-
-func (r *Redis) logFile() string { return filepath.Join(r.Dir, "redis.log") }

@@ -3,6 +3,7 @@ package proctest
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/localserver"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -66,14 +68,8 @@ func command(addr, line string) string {
 		return ""
 	}
 	body := make([]byte, size)
-	for n := 0; n < size; {
-		k, err := in.Read(body[n:])
-		if err != nil {
-			return string(body[:n])
-		}
-		n += k
-	}
-	return string(body)
+	n, _ := io.ReadFull(in, body) // a server that dies leaves a partial reply
+	return string(body[:n])
 }
 
 // Sentinels is a Redis Sentinel deployment with a primary, its replicas and three sentinels.
@@ -130,26 +126,16 @@ func StartSentinel(t testing.TB, primary string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, own, err := net.SplitHostPort(addr)
-	if err != nil {
-		t.Fatal(err)
-	}
 	conf := filepath.Join(dir, "sentinel.conf")
-	text := fmt.Sprintf("port %s\nbind 127.0.0.1\ndir %s\nlogfile %s\n"+
-		"sentinel monitor %[4]s %[5]s %[6]s 2\nsentinel down-after-milliseconds %[4]s %[7]d\nsentinel failover-timeout %[4]s %[7]d\n",
-		own, dir, filepath.Join(dir, "sentinel.log"), sentinelMaster, host, port, steadyTimeout.Milliseconds())
+	text := fmt.Sprintf("sentinel monitor %[1]s %[2]s %[3]s 2\nsentinel down-after-milliseconds %[1]s %[4]d\nsentinel failover-timeout %[1]s %[4]d\n",
+		sentinelMaster, host, port, steadyTimeout.Milliseconds())
 	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(binary, conf, "--sentinel")
-	if err := cmd.Start(); err != nil {
-		t.Fatalf("start sentinel: %v", err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	waitfor.Condition(t, "the sentinel answers", func() bool { return strings.HasPrefix(command(addr, "PING"), "+PONG") })
+	p := NewProcess(t, "sentinel")
+	t.Cleanup(p.Kill)
+	args := append([]string{conf, "--sentinel"}, localserver.RedisArgs(dir, addr, "--appendonly", "no")...)
+	p.startRedis(exec.Command(binary, args...), dir, addr)
 	return addr
 }
 

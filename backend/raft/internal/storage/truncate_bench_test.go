@@ -7,6 +7,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // BenchmarkAppendDuringTruncation reports the latency of appends while 64 MiB of the log are deleted.
@@ -48,8 +50,7 @@ func BenchmarkAppendDuringTruncation(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			slices.Sort(waits)
-			b.ReportMetric(waits[len(waits)*99/100].Seconds()*1000, "ms/p99-append")
+			b.ReportMetric(percentile.Of(waits, 99).Seconds()*1000, "ms/p99-append")
 			b.ReportMetric(slices.Max(waits).Seconds()*1000, "ms/slowest-append")
 		})
 	}

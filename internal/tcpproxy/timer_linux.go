@@ -1,4 +1,4 @@
-package bench
+package tcpproxy
 
 import (
 	"os"
@@ -31,7 +31,7 @@ func (t *preciseTimer) sleep(d time.Duration) error {
 	}
 	var expirations [8]byte
 	_, err := t.file.Read(expirations[:])
-	return err //nolint:wrapcheck // the error already names the timer
+	return err
 }
 
 func (t *preciseTimer) close() {

@@ -1,4 +1,4 @@
-package bench
+package localserver
 
 import (
 	"os/exec"
