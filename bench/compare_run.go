@@ -116,7 +116,7 @@ func (v *comparisonRun) emptyFigure(t task) figure.Figure {
 	return figure.Figure{Subject: subject, Part: t.part, Workload: t.workload.Info(), Repeat: t.repeat}
 }
 
-// seriesKey identifies the plot line that t belongs to: its system under test and arrival pattern.
+// seriesKey identifies the series that t belongs to: its system under test and arrival pattern.
 func seriesKey(t task) string { return fmt.Sprint(t.system.Name, t.workload.Spread) }
 
 // noteOverload records the rate of t as an overload if all its repeats have run and each one failed

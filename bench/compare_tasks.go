@@ -107,7 +107,7 @@ func (c *Comparison) taskLoadRuns(load TaskLoad, repeats int) []task {
 		for _, e := range c.Entrants {
 			w.Tasks = cmp.Or(load.Tasks, spec.tasks)
 			if strings.HasPrefix(e.Scheme(), "etcd") {
-				w.Tasks = cmp.Or(load.Tasks, spec.etcdTasks)
+				w.Tasks = cmp.Or(load.Tasks, spec.etcdTasks, spec.tasks)
 			}
 			if spec.runsOn(e) {
 				all = append(all, task{part: figure.Tasks, system: e, workload: w, repeat: n + 1})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-io/belfry/bench/figure"
+	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
 // comparisonSearchEnd returns the stopping conditions for throughput searches in a comparison. The
@@ -25,7 +26,7 @@ func (v *comparisonRun) initialJobs(t task) int {
 			late = append(late, f.Measures[figure.LateP99])
 		}
 	}
-	cpu, p99 := figure.SpreadOf(spent).Median, figure.SpreadOf(late).Median
+	cpu, p99 := percentile.Of(spent, 50), percentile.Of(late, 50)
 	jobs := float64(w.Jobs)
 	switch {
 	case p99 >= figure.HeldP99:

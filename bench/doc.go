@@ -9,7 +9,7 @@
 // [RunFault] kills a pod or freezes the store during the window. [MeasureLimits] measures the
 // throughput of the store without a scheduler. [RunTasks] measures one-off tasks. A [Comparison]
 // runs all of these on several systems in turn. Package figure defines the format of the results,
-// and package report renders them.
+// and package benchreport renders them.
 //
 // [Config.Command] creates the child processes. Each must call [Host], or [HostPeer] if another
 // scheduler runs the workload (see [Config.Peer]).

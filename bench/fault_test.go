@@ -102,7 +102,7 @@ func TestRelease_FaultsOnRedis(t *testing.T) {
 	}
 }
 
-func TestUnsupportedFaults(t *testing.T) {
+func TestRelease_UnsupportedFaults(t *testing.T) {
 	t.Parallel()
 	proctest.SkipIfShort(t, "runs a benchmark with pod processes")
 	w := workloadForTest()
@@ -118,8 +118,8 @@ func TestUnsupportedFaults(t *testing.T) {
 	}
 }
 
-// TestLimits checks that the store-only benchmark returns results and leaves no keys behind.
-func TestLimits(t *testing.T) {
+// TestRelease_Limits checks that the store-only benchmark returns results and leaves no keys behind.
+func TestRelease_Limits(t *testing.T) {
 	t.Parallel()
 	server := proctest.StartRedis(t)
 	for _, address := range []string{"memory", server.URL("")} {

@@ -32,9 +32,9 @@ func TestMissingByCause(t *testing.T) {
 	}
 }
 
-// TestOverloadIsAccountedFor checks that every missing trigger has a known cause. It overloads one
+// TestRelease_OverloadIsAccountedFor checks that every missing trigger has a known cause. It overloads one
 // slot with four jobs that each take most of their interval.
-func TestOverloadIsAccountedFor(t *testing.T) {
+func TestRelease_OverloadIsAccountedFor(t *testing.T) {
 	t.Parallel()
 	proctest.SkipIfShort(t, "runs a benchmark with pod processes")
 	w := Workload{Pods: 1, Jobs: 4, Concurrency: 1, Every: 500 * time.Millisecond, Handler: 450 * time.Millisecond, Window: time.Second}

@@ -42,7 +42,7 @@ func forEachArrival(t *testing.T, test func(t *testing.T, w Workload)) {
 	}
 }
 
-func TestRunOnMemory(t *testing.T) {
+func TestRelease_RunOnMemory(t *testing.T) {
 	t.Parallel()
 	proctest.SkipIfShort(t, "runs a benchmark with pod processes")
 	forEachArrival(t, testRunOnMemory)
@@ -63,7 +63,7 @@ func testRunOnMemory(t *testing.T, w Workload) {
 	}
 }
 
-func TestRunOnRedis(t *testing.T) {
+func TestRelease_RunOnRedis(t *testing.T) {
 	t.Parallel()
 	forEachArrival(t, testRunOnRedis)
 }
@@ -111,9 +111,9 @@ func TestRelease_BrokenStoreShows(t *testing.T) {
 	}
 }
 
-// TestSharedStoreIsCleaned checks that cleanup on a store without namespaces deletes only the run's
+// TestRelease_SharedStoreIsCleaned checks that cleanup on a store without namespaces deletes only the run's
 // own jobs.
-func TestSharedStoreIsCleaned(t *testing.T) {
+func TestRelease_SharedStoreIsCleaned(t *testing.T) {
 	t.Parallel()
 	c := configForTest(proctest.StartRedis(t).URL(""))
 	store, err := c.Open(t.Context(), c.Address)
@@ -148,9 +148,9 @@ func TestSharedStoreIsCleaned(t *testing.T) {
 	}
 }
 
-// TestInterruptedRunLeavesNothing checks that an interrupted run leaves no processes or keys
+// TestRelease_InterruptedRunLeavesNothing checks that an interrupted run leaves no processes or keys
 // behind.
-func TestInterruptedRunLeavesNothing(t *testing.T) {
+func TestRelease_InterruptedRunLeavesNothing(t *testing.T) {
 	t.Parallel()
 	server := proctest.StartRedis(t)
 	client := clientOf(t, server)
@@ -182,9 +182,9 @@ func connected(t *testing.T, client *goredis.Client) int {
 	return strings.Count(list, "\n")
 }
 
-// TestProcessesEndWithTheirParent checks that the host processes exit when the benchmark process is
+// TestRelease_ProcessesEndWithTheirParent checks that the host processes exit when the benchmark process is
 // killed.
-func TestProcessesEndWithTheirParent(t *testing.T) {
+func TestRelease_ProcessesEndWithTheirParent(t *testing.T) {
 	t.Parallel()
 	server := proctest.StartRedis(t)
 	client := clientOf(t, server)
@@ -201,9 +201,9 @@ func TestProcessesEndWithTheirParent(t *testing.T) {
 	waitfor.Condition(t, "nobody else is connected", func() bool { return connected(t, client) == 1 })
 }
 
-// TestHostErrorsAreReported checks that a host's failure appears in the run's error, with the name
+// TestRelease_HostErrorsAreReported checks that a host's failure appears in the run's error, with the name
 // of its pod.
-func TestHostErrorsAreReported(t *testing.T) {
+func TestRelease_HostErrorsAreReported(t *testing.T) {
 	t.Parallel()
 	server := proctest.StartRedis(t)
 	for want, command := range map[string]func(ctx context.Context) *exec.Cmd{

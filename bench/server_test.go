@@ -15,9 +15,9 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// TestStartedServers checks that each started server accepts connections, reports its settings and
+// TestRelease_StartedServers checks that each started server accepts connections, reports its settings and
 // leaves no files behind.
-func TestStartedServers(t *testing.T) {
+func TestRelease_StartedServers(t *testing.T) {
 	t.Parallel()
 	programs := map[string]string{"redis-server": proctest.Find(t, "redis", "redis-server")}
 	for kind, want := range map[string]string{"redis": "no", "redis-aof": "yes", "redis-always": "yes"} {
@@ -85,8 +85,8 @@ func TestRaftMembers(t *testing.T) {
 	}
 }
 
-// TestStartedEtcd checks that an etcd cluster starts, has a leader and can be measured without pods.
-func TestStartedEtcd(t *testing.T) {
+// TestRelease_StartedEtcd checks that an etcd cluster starts, has a leader and can be measured without pods.
+func TestRelease_StartedEtcd(t *testing.T) {
 	t.Parallel()
 	c := &Config{Address: "start:etcd:3", Programs: map[string]string{"etcd": etcdtest.Find(t)}}
 	place, err := openTarget(t.Context(), c, "bench-x1", &Workload{Pods: 1})

@@ -26,8 +26,8 @@ func etcdForTest(t *testing.T, url string) *etcdTarget {
 	return s.(*etcdTarget) //nolint:forcetypeassert // the URL scheme determines the type
 }
 
-// TestEtcdReadings checks that two readings differ by exactly the calls made between them.
-func TestEtcdReadings(t *testing.T) {
+// TestRelease_EtcdReadings checks that two readings differ by exactly the calls made between them.
+func TestRelease_EtcdReadings(t *testing.T) {
 	t.Parallel()
 	server := etcdtest.Start(t, etcdtest.Options{})
 	s := etcdForTest(t, server.URL(""))
@@ -88,9 +88,9 @@ func TestRelease_EtcdFacts(t *testing.T) {
 	}
 }
 
-// TestEtcdPrefix checks that a run gets its own prefix below the address's prefix and deletes only
+// TestRelease_EtcdPrefix checks that a run gets its own prefix below the address's prefix and deletes only
 // those keys.
-func TestEtcdPrefix(t *testing.T) {
+func TestRelease_EtcdPrefix(t *testing.T) {
 	t.Parallel()
 	server := etcdtest.Start(t, etcdtest.Options{NoFsync: true})
 	for address, want := range map[string]string{

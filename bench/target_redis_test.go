@@ -9,9 +9,9 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-// TestReadingsDoNotCountThemselves checks that consecutive readings of an idle server are equal,
+// TestRelease_ReadingsDoNotCountThemselves checks that consecutive readings of an idle server are equal,
 // and that other traffic is counted to the byte.
-func TestReadingsDoNotCountThemselves(t *testing.T) {
+func TestRelease_ReadingsDoNotCountThemselves(t *testing.T) {
 	t.Parallel()
 	server := proctest.StartRedis(t)
 	s, err := openTarget(t.Context(), &Config{Address: server.URL("")}, "bench-x1", &Workload{})
@@ -45,7 +45,7 @@ func TestReadingsDoNotCountThemselves(t *testing.T) {
 	}
 }
 
-func TestRedisAddress(t *testing.T) {
+func TestRelease_RedisAddress(t *testing.T) {
 	t.Parallel()
 	server := proctest.StartRedis(t)
 	s, err := openTarget(t.Context(), &Config{Address: server.URL("prefix=mine&timeout=5s")}, "bench-x1", &Workload{})

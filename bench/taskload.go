@@ -39,7 +39,7 @@ const maxLoadTasks = 10_000_000
 // A taskLoadSpec defines a named task workload.
 type taskLoadSpec struct {
 	name             string
-	tasks, etcdTasks int // default sizes
+	tasks, etcdTasks int // default sizes; etcdTasks is 0 if etcd needs no smaller one
 	run              func(*taskLoadRun, context.Context) error
 
 	handler     time.Duration    // how long each task runs
@@ -72,11 +72,11 @@ func (s *taskLoadSpec) runsOn(e Entrant) bool {
 func taskLoads() []taskLoadSpec {
 	return []taskLoadSpec{
 		{name: mixedLoad, tasks: 25_000, run: (*taskLoadRun).mixed, eager: true},
-		{name: "submit", tasks: 60_000, etcdTasks: 60_000, run: (*taskLoadRun).submitAndRun},
-		{name: "drain", tasks: 200_000, etcdTasks: 200_000, run: (*taskLoadRun).drain},
-		{name: "enqueue", tasks: 10_000, etcdTasks: 10_000, run: (*taskLoadRun).enqueue},
+		{name: "submit", tasks: 60_000, run: (*taskLoadRun).submitAndRun},
+		{name: "drain", tasks: 200_000, run: (*taskLoadRun).drain},
+		{name: "enqueue", tasks: 10_000, run: (*taskLoadRun).enqueue},
 		{name: "batch", tasks: 200_000, etcdTasks: 60_000, run: (*taskLoadRun).batch},
-		{name: "size", tasks: 100_000, etcdTasks: 100_000, run: (*taskLoadRun).size, raftClients: true},
+		{name: "size", tasks: 100_000, run: (*taskLoadRun).size, raftClients: true},
 		{name: "expiry", tasks: 600_000, etcdTasks: 120_000, run: (*taskLoadRun).expiry, retention: minRetention, sustained: true},
 		{name: "overload", tasks: 1_000_000, etcdTasks: 100_000, run: (*taskLoadRun).overload, handler: 20 * time.Millisecond, sustained: true, raftClients: true, stream: true},
 		waitSpec("wait-small", 16, 2, time.Second),

@@ -14,7 +14,7 @@ const costRate = 300
 func costSpec(pods int) taskLoadSpec {
 	const tasks = 10 * costRate
 	return taskLoadSpec{
-		name: fmt.Sprint("cost-", pods), tasks: tasks, etcdTasks: tasks, run: (*taskLoadRun).cost, raftClients: true, metered: true,
+		name: fmt.Sprint("cost-", pods), tasks: tasks, run: (*taskLoadRun).cost, raftClients: true, metered: true,
 		dispatch: dispatchSpec{pods: pods, workers: 10, warmup: 8 * time.Second, window: 5 * time.Second, taskLength: 5 * time.Millisecond},
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
-	"github.com/belfry-io/belfry/internal/base/percentile"
 	"github.com/belfry-io/belfry/internal/tcpproxy"
 )
 
@@ -47,14 +46,14 @@ func waitSpec(name string, pods, workers int, meanLength time.Duration) taskLoad
 		tasks++
 	}
 	return taskLoadSpec{
-		name: name, tasks: tasks, etcdTasks: tasks, run: (*taskLoadRun).waits, raftClients: true,
+		name: name, tasks: tasks, run: (*taskLoadRun).waits, raftClients: true,
 		dispatch: dispatchSpec{pods: pods, workers: workers, warmup: 4 * time.Second, taskLength: meanLength},
 	}
 }
 
 func busySpec(name string, tasks int, groups grouping) taskLoadSpec {
 	return taskLoadSpec{
-		name: name, tasks: tasks, etcdTasks: tasks, run: (*taskLoadRun).busy, raftClients: true,
+		name: name, tasks: tasks, run: (*taskLoadRun).busy, raftClients: true,
 		groups: groups, latency: tcpproxy.Latency{Reply: 2 * time.Millisecond},
 		dispatch: dispatchSpec{pods: 4, workers: 10, warmup: 5 * time.Second, window: 6 * time.Second, taskLength: 20 * time.Millisecond},
 	}
@@ -104,9 +103,8 @@ func (r *taskLoadRun) waits(ctx context.Context) error {
 	for i, x := range ran {
 		waits[i] = time.Duration(x.start - x.fire)
 	}
-	r.measures[figure.TaskDelayP50] = millis(percentile.Of(waits, 50))
-	r.measures[figure.TaskDelayP90] = millis(percentile.Of(waits, 90))
-	r.measures[figure.TaskDelayP99] = millis(percentile.Of(waits, 99))
+	setTaskDelays(r.measures, waits)
+	setPercentile(r.measures, figure.TaskDelayP90, waits, 90)
 	return nil
 }
 

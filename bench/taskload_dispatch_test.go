@@ -90,8 +90,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestDispatchLoads checks that a wait, a busy and the network workload report their measures.
-func TestDispatchLoads(t *testing.T) {
+// TestRelease_DispatchLoads checks that a wait, a busy and the network workload report their measures.
+func TestRelease_DispatchLoads(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -112,8 +112,8 @@ func TestDispatchLoads(t *testing.T) {
 	}
 }
 
-// TestCostOnRaft checks that the load on Raft members is measured, although they have no meter.
-func TestCostOnRaft(t *testing.T) {
+// TestRelease_CostOnRaft checks that the load on Raft members is measured, although they have no meter.
+func TestRelease_CostOnRaft(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts processes")

@@ -64,7 +64,7 @@ func addExpiryMeasures(m figure.Measures, ran []record, load span, stopped time.
 			}
 		}
 		setRate(m, rate, started, period)
-		setP99(m, p99, delays)
+		setPercentile(m, p99, delays, 99)
 	}
 	measure(before, figure.TasksRun, figure.TaskDelayP99)
 	measure(during, figure.ExpiryRun, figure.ExpiryDelayP99)

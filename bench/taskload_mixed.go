@@ -86,6 +86,6 @@ func (p *taskPlan) measures(records []record, later, now span) figure.Measures {
 		figure.TasksLater: float64(p.later.size()) / later.length().Seconds(),
 		figure.TasksNow:   float64(ran) / last.Sub(now.From).Seconds(),
 	}
-	setPercentiles(m, figure.TaskDelayP50, figure.TaskDelayP99, delays)
+	setTaskDelays(m, delays)
 	return m
 }

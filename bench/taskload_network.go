@@ -20,7 +20,7 @@ const (
 
 func networkSpec() taskLoadSpec {
 	return taskLoadSpec{
-		name: figure.NetworkLoad, tasks: 500, etcdTasks: 500, run: (*taskLoadRun).network,
+		name: figure.NetworkLoad, tasks: 500, run: (*taskLoadRun).network,
 		groups:   grouping{name: "hooks", count: 1, limit: 1, ordered: true},
 		latency:  tcpproxy.Latency{Request: networkRoundTrip / 2, Reply: networkRoundTrip / 2},
 		dispatch: dispatchSpec{pods: 4, workers: 10, warmup: 3 * time.Second},
@@ -47,7 +47,8 @@ func (r *taskLoadRun) network(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the enqueue times: %w", err)
 	}
-	setPercentiles(r.measures, figure.EnqueueP50, figure.EnqueueP99, calls.CallTimes)
+	setPercentile(r.measures, figure.EnqueueP50, calls.CallTimes, 50)
+	setPercentile(r.measures, figure.EnqueueP99, calls.CallTimes, 99)
 
 	if _, _, err := r.submit(ctx, taskPhase{To: r.w.Tasks, Batch: backlogBatch}); err != nil {
 		return err
@@ -65,7 +66,7 @@ func (r *taskLoadRun) network(ctx context.Context) error {
 			ordered = append(ordered, x)
 		}
 	}
-	setPercentiles(r.measures, figure.TaskDelayP50, figure.TaskDelayP99, waits)
+	setTaskDelays(r.measures, waits)
 	setRate(r.measures, figure.OrderedRate, len(ordered)-1, span{From: nanoTime(ordered[0].start), To: nanoTime(ordered[len(ordered)-1].start)})
 	return nil
 }

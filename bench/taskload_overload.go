@@ -199,7 +199,7 @@ func (p overloadPlan) measures(records []record, backlog int) figure.Measures {
 		figure.TasksLeft: float64(max(backlog, 0)), figure.Duplicates: float64(len(records) - len(first)),
 	}
 	setRate(m, figure.TasksRun, ran, p.window)
-	setP99(m, figure.LateP99, lateness)
-	setP99(m, figure.UrgentWaitP99, waits)
+	setPercentile(m, figure.LateP99, lateness, 99)
+	setPercentile(m, figure.UrgentWaitP99, waits, 99)
 	return m
 }

@@ -207,17 +207,15 @@ func setRate(m figure.Measures, name figure.Measure, n int, period span) {
 	}
 }
 
-// setP99 sets a measure to the 99th percentile of the delays, unless there are none.
-func setP99(m figure.Measures, name figure.Measure, delays []time.Duration) {
+// setPercentile sets a measure to a percentile of the delays, unless there are none.
+func setPercentile(m figure.Measures, name figure.Measure, delays []time.Duration, percent int) {
 	if len(delays) > 0 {
-		m[name] = millis(max(percentile.Of(delays, 99), 0))
+		m[name] = millis(max(percentile.Of(delays, percent), 0))
 	}
 }
 
-// setPercentiles sets two measures to the median and the 99th percentile of the delays, unless there
-// are none.
-func setPercentiles(m figure.Measures, p50, p99 figure.Measure, delays []time.Duration) {
-	if len(delays) > 0 {
-		m[p50], m[p99] = millis(percentile.Of(delays, 50)), millis(percentile.Of(delays, 99))
-	}
+// setTaskDelays sets the percentiles of the time from submit to start.
+func setTaskDelays(m figure.Measures, delays []time.Duration) {
+	setPercentile(m, figure.TaskDelayP50, delays, 50)
+	setPercentile(m, figure.TaskDelayP99, delays, 99)
 }

@@ -112,8 +112,8 @@ func TestCountLostSessions(t *testing.T) {
 	})
 }
 
-// TestTaskLoads checks that each workload reports its measure. It omits expiry, which takes a minute.
-func TestTaskLoads(t *testing.T) {
+// TestRelease_TaskLoads checks that each workload reports its measure. It omits expiry, which takes a minute.
+func TestRelease_TaskLoads(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts processes")

@@ -93,8 +93,8 @@ func TestRunTasksRefuses(t *testing.T) {
 	}
 }
 
-// TestMixedInMemory covers the only task workload whose pods can all share one process.
-func TestMixedInMemory(t *testing.T) {
+// TestRelease_MixedInMemory covers the only task workload whose pods can all share one process.
+func TestRelease_MixedInMemory(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts a process")

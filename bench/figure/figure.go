@@ -3,7 +3,7 @@
 //
 // A [File] holds the figures measured on one machine. A [Figure] is the raw result of one run of
 // one subject (the system under test). Subjects are identified by name and store. Runs with the
-// same subject, part and workload are repeats, and [Summarize] computes their medians and ranges.
+// same subject, part and workload are repeats, of which reports show the median and range.
 //
 // A run with missing triggers does not count as failed; its measures record the missing triggers.
 // [Read] rejects unknown parts, measures and fields, so that a typo is not mistaken for missing
@@ -12,9 +12,9 @@
 // An example file:
 //
 //	{"format": "belfry-figures/1", "made": "2026-01-02T03:04:05Z",
-//	 "machine": {"cores": 2, "os": "linux/amd64", "go": "go1.26.0"},
+//	 "machine": {"cores": 2, "os": "linux/amd64", "go": "go1.27.0"},
 //	 "figures": [{
-//	   "subject": {"name": "belfry", "version": "v0.2.0", "store": "redis", "settings": [{"name": "appendonly", "value": "no"}]},
+//	   "subject": {"name": "belfry", "version": "v0.6.0", "store": "redis", "settings": [{"name": "appendonly", "value": "no"}]},
 //	   "part": "base", "repeat": 1,
 //	   "workload": {"pods": 4, "jobs": 1000, "every_seconds": 1, "spread": false, "concurrency": 256,
 //	     "handler_seconds": 0, "payload_bytes": 0, "warmup_seconds": 2, "window_seconds": 5},
@@ -72,7 +72,7 @@ type Subject struct {
 	Settings []Fact `json:"settings,omitempty"`      // store and scheduler settings that affect performance
 }
 
-// String returns the subject's label for plots.
+// String returns the subject's label in reports.
 func (s Subject) String() string {
 	if s.Store == "" {
 		return s.Name
@@ -127,6 +127,24 @@ func Parts() []Part {
 	return []Part{Daily, Base, Rate, Jobs, Pods, Handler, Payload, Ceiling, Tasks, TakeOver, Stall, Limit}
 }
 
+// Title returns the part's heading in reports.
+func (p Part) Title() string {
+	return map[Part]string{
+		Daily:    "Daily jobs with the default claim",
+		Base:     "Base workload",
+		Rate:     "Varying the trigger rate",
+		Jobs:     "Varying the number of jobs, with idle cost",
+		Pods:     "Varying the number of pods",
+		Handler:  "Varying the handler time",
+		Payload:  "Varying the payload size",
+		Ceiling:  "Maximum throughput",
+		Tasks:    "One-off tasks",
+		TakeOver: "Recovery from a killed pod",
+		Stall:    "Recovery from a frozen store",
+		Limit:    "Store without a scheduler",
+	}[p]
+}
+
 // Machine describes the machine on which the pods ran.
 type Machine struct {
 	Cores     int    `json:"cores"`
@@ -170,34 +188,39 @@ func (w Workload) Rate() float64 {
 	return float64(w.Jobs) / w.EverySeconds
 }
 
-func (w Workload) pods() string {
+// PodsText returns the number of pods with its noun.
+func (w Workload) PodsText() string {
 	if w.Pods == 1 {
 		return "1 pod"
 	}
 	return fmt.Sprintf("%d pods", w.Pods)
 }
 
+// ArrivalText describes the pattern of the fire times.
+func (w Workload) ArrivalText() string {
+	if w.Spread {
+		return "spread evenly"
+	}
+	return "all firing together"
+}
+
 // String returns a one-line description of the workload.
 func (w Workload) String() string {
 	if w.TaskLoad != "" {
-		text := fmt.Sprintf("%s, %s, %d tasks", w.TaskLoad, w.pods(), w.Tasks)
+		text := fmt.Sprintf("%s, %s, %d tasks", w.TaskLoad, w.PodsText(), w.Tasks)
 		if w.WindowSeconds > 0 {
 			text += ", measured for " + secs(w.WindowSeconds)
 		}
 		return text
 	}
 	if w.Tasks > 0 {
-		return fmt.Sprintf("%s, %d tasks for each throughput, delay measured at %.0f tasks per second for %s after %s of warm-up", w.pods(), w.Tasks, w.Rate(), secs(w.WindowSeconds), secs(w.WarmupSeconds))
-	}
-	where := "all firing together"
-	if w.Spread {
-		where = "spread evenly"
+		return fmt.Sprintf("%s, %d tasks for each throughput, delay measured at %.0f tasks per second for %s after %s of warm-up", w.PodsText(), w.Tasks, w.Rate(), secs(w.WindowSeconds), secs(w.WarmupSeconds))
 	}
 	jobs := "jobs"
 	if w.Daily {
 		jobs = "different daily jobs"
 	}
-	text := fmt.Sprintf("%s, %d %s every %s, %s, measured for %s after %s of warm-up", w.pods(), w.Jobs, jobs, secs(w.EverySeconds), where, secs(w.WindowSeconds), secs(w.WarmupSeconds))
+	text := fmt.Sprintf("%s, %d %s every %s, %s, measured for %s after %s of warm-up", w.PodsText(), w.Jobs, jobs, secs(w.EverySeconds), w.ArrivalText(), secs(w.WindowSeconds), secs(w.WarmupSeconds))
 	if w.HandlerSeconds > 0 {
 		text += ", handlers take " + secs(w.HandlerSeconds)
 	}

@@ -72,51 +72,6 @@ func TestReadRefuses(t *testing.T) {
 	}
 }
 
-func TestSpreadOf(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		values []float64
-		want   Spread
-	}{
-		{nil, Spread{}},
-		{[]float64{4}, Spread{4, 4, 4, 1}},
-		{[]float64{5, 1, 3}, Spread{3, 1, 5, 3}},
-		{[]float64{9, 1, 3, 5}, Spread{4, 1, 9, 4}},
-	} {
-		if got := SpreadOf(c.values); got != c.want {
-			t.Errorf("%v: got %v, want %v", c.values, got, c.want)
-		}
-	}
-}
-
-// TestSummarize checks that non-adjacent repeats are grouped and that an absent measure does not
-// count as zero.
-func TestSummarize(t *testing.T) {
-	t.Parallel()
-	a, b := Subject{Name: "a", Store: "x"}, Subject{Name: "a", Store: "y"}
-	got := Summarize([]Figure{
-		{Subject: a, Part: Base, Repeat: 1, Measures: Measures{LateP50: 1, LateP99: 10}, Notes: []string{"n"}},
-		{Subject: b, Part: Base, Repeat: 1, Measures: Measures{LateP50: 7}},
-		{Subject: a, Part: Base, Repeat: 2, Failed: "broke"},
-		{Subject: a, Part: Base, Repeat: 3, Measures: Measures{LateP50: 3}, Notes: []string{"n"}},
-		{Subject: a, Part: Rate, Repeat: 1, LeftOut: "no time"},
-		{Subject: a, Part: Rate, Repeat: 2, LeftOut: "no time"},
-		{Subject: a, Part: Base, Workload: Workload{Jobs: 1}, Repeat: 1},
-	})
-	want := []Summary{
-		{
-			Subject: a, Part: Base, Repeats: 3, Failed: []string{"broke"}, Notes: []string{"n"},
-			Measures: map[Measure]Spread{LateP50: {2, 1, 3, 2}, LateP99: {10, 10, 10, 1}},
-		},
-		{Subject: b, Part: Base, Repeats: 1, Measures: map[Measure]Spread{LateP50: {7, 7, 7, 1}}},
-		{Subject: a, Part: Rate, Repeats: 2, LeftOut: []string{"no time"}, Measures: map[Measure]Spread{}},
-		{Subject: a, Part: Base, Workload: Workload{Jobs: 1}, Repeats: 1, Measures: map[Measure]Spread{}},
-	}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got\n%+v, want\n%+v", got, want)
-	}
-}
-
 // TestBehind checks that each violation of the throughput criteria is reported.
 func TestBehind(t *testing.T) {
 	t.Parallel()
@@ -144,6 +99,9 @@ func TestNamesAreUnique(t *testing.T) {
 	var names []string
 	for _, p := range Parts() {
 		names = append(names, string(p))
+		if p.Title() == "" {
+			t.Errorf("%s has no title", p)
+		}
 	}
 	for _, i := range Infos() {
 		names = append(names, string(i.Measure))

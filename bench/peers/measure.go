@@ -13,7 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/bench"
 	"github.com/belfry-io/belfry/bench/figure"
-	"github.com/belfry-io/belfry/bench/report"
+	"github.com/belfry-io/belfry/internal/benchreport"
 )
 
 // measure benchmarks the peers in turn and writes the results. If a peer fails or cannot run the
@@ -29,7 +29,7 @@ func measure(ctx context.Context, o *options, out, progress io.Writer) error {
 				if ctx.Err() != nil {
 					return fmt.Errorf("the benchmark was interrupted, so there is no report: %w", context.Cause(ctx))
 				}
-				say("%s: %s", x.Subject.Name, report.Line(&x))
+				say("%s: %s", x.Subject.Name, benchreport.Line(&x))
 				file.Figures = append(file.Figures, x)
 			}
 		}
@@ -37,7 +37,7 @@ func measure(ctx context.Context, o *options, out, progress io.Writer) error {
 	if o.json {
 		return file.Write(out)
 	}
-	return report.Of(file).WriteText(out)
+	return benchreport.Of(file).WriteText(out)
 }
 
 // A task is a workload that a peer runs one or more times.

@@ -183,9 +183,8 @@ func rules() []rule {
 		},
 		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli", membudget}},
 		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap}},
-		{dir: "bench/chart"},
 		{dir: "bench/figure", own: []string{"core"}},
-		{dir: "bench/report", own: []string{"bench/chart", "bench/figure"}},
+		{dir: "internal/benchreport", own: []string{"bench/figure"}},
 		{dir: "examples", own: []string{anything}},
 		{dir: "deploy", tests: []string{yaml, shutdown}},
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/belfry-io/belfry/bench"
 	"github.com/belfry-io/belfry/bench/figure"
-	"github.com/belfry-io/belfry/bench/report"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/internal/base/textfile"
+	"github.com/belfry-io/belfry/internal/benchreport"
 )
 
 func reportCommand(env *cmdutil.Env) *cli.Command {
@@ -33,11 +33,11 @@ Results from different machines are not comparable, and the report warns about t
 }
 
 func briefFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "brief", Usage: "print only the main results and any problems. The files of --dir have all results and notes"}
+	return &cli.BoolFlag{Name: "brief", Usage: "print only the main results and any problems. The report.json of --dir has all results and notes"}
 }
 
 func dirFlag() cli.Flag {
-	return &cli.StringFlag{Name: "dir", Usage: "write report.html, report.json, report.md and comparison.svg to `DIR`"}
+	return &cli.StringFlag{Name: "dir", Usage: "write report.json and comparison.svg to `DIR`"}
 }
 
 func runReport(env *cmdutil.Env, c *cli.Context) error {
@@ -58,7 +58,7 @@ func runReport(env *cmdutil.Env, c *cli.Context) error {
 
 // showFigures prints the results, and writes the report files if --dir is set.
 func showFigures(env *cmdutil.Env, c *cli.Context, format string, files []*figure.File) error {
-	data := report.Of(files...)
+	data := benchreport.Of(files...)
 	if dir := c.String("dir"); dir != "" {
 		if err := data.WriteFiles(dir); err != nil {
 			return err
@@ -66,7 +66,7 @@ func showFigures(env *cmdutil.Env, c *cli.Context, format string, files []*figur
 	}
 	switch {
 	case format != output.FormatTable:
-		return env.Print(c, data.File(), nil)
+		return env.Print(c, data.File, nil)
 	case c.Bool("brief"):
 		return data.WriteBrief(env.Stdout)
 	}
@@ -105,7 +105,7 @@ func printProgress(env *cmdutil.Env, x bench.Progress) {
 	if output.IsTerminal(env.Stderr) {
 		fmt.Fprint(env.Stderr, "\r\x1b[K")
 	}
-	fmt.Fprintf(env.Stderr, "[%d of %d, %s left] %s: %s\n", x.Done, x.Total, roundSeconds(x.Left), runText(x), report.Line(x.Figure))
+	fmt.Fprintf(env.Stderr, "[%d of %d, %s left] %s: %s\n", x.Done, x.Total, roundSeconds(x.Left), runText(x), benchreport.Line(x.Figure))
 }
 
 func runText(x bench.Progress) string {

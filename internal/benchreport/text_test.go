@@ -1,4 +1,4 @@
-package report
+package benchreport
 
 import (
 	"strings"
@@ -45,24 +45,57 @@ func TestTextEndsWithSummaryAndHasNoEmptyTable(t *testing.T) {
 		{Subject: redis, Part: figure.Base, Measures: figure.Measures{figure.PodsCPU: 0.1, figure.StoreCPU: 0.025}},
 		{Subject: raft, Part: figure.Base, Measures: figure.Measures{figure.PodsCPU: 0.36}},
 		{Subject: raft, Part: figure.Base, LeftOut: "no time"},
-		{Subject: redis, Part: figure.TakeOver, Measures: figure.Measures{figure.TakeOverMS: 5250}},
-		{Subject: raft, Part: figure.TakeOver, Failed: "no leader"},
+		{Subject: redis, Part: figure.Ceiling, Measures: figure.Measures{figure.CeilingRate: 5254}},
+		{Subject: raft, Part: figure.Ceiling, Failed: "no leader"},
 		{Subject: redis, Part: figure.Stall, LeftOut: "no time"},
-		{Subject: redis, Part: figure.Tasks, Workload: figure.Workload{TaskLoad: "cost-4"}, Measures: figure.Measures{figure.IdleBytesOut: 7100}},
 	}})
 	const want = `
 note: some results have fewer repeats than requested: no time
-note: belfry, raft, 3 voters, take-over: failed: no leader
+note: belfry, raft, 3 voters, ceiling: failed: no leader
 note: belfry, redis, stall: skipped: no time
 
 Summary
-                              redis      raft
-                                     3 voters
-  CPU per 1,000 triggers     125 ms    360 ms
-  recovery, killed pod       5.25 s    failed
-  cost-4: idle traffic    7.10 kB/s       n/a
+                                                  redis      raft
+                                                         3 voters
+  Jobs: 0 pods, 0 triggers/s
+    CPU per 1,000 triggers (belfry: ahead)       125 ms    360 ms
+    max. burst rate, p99<50 ms (belfry: ahead)  5,250/s    failed
 `
 	if !strings.HasSuffix(text, want) || strings.Contains(text, "frozen") {
 		t.Errorf("got\n%s\nwant no table for a frozen store, and this ending:%s", text, want)
+	}
+}
+
+// TestRepeats checks that non-adjacent repeats are grouped and that an absent measure does not count as
+// zero.
+func TestRepeats(t *testing.T) {
+	t.Parallel()
+	a, b := figure.Subject{Name: "a", Store: "x"}, figure.Subject{Name: "a", Store: "y"}
+	got := summarize([]figure.Figure{
+		{Subject: a, Part: figure.Base, Measures: figure.Measures{figure.LateP50: 3, figure.LateP99: 10}},
+		{Subject: b, Part: figure.Base, Measures: figure.Measures{figure.LateP50: 7}},
+		{Subject: a, Part: figure.Base, Failed: "broke"},
+		{Subject: a, Part: figure.Base, Measures: figure.Measures{figure.LateP50: 1}},
+		{Subject: a, Part: figure.Rate},
+		{Subject: a, Part: figure.Base, Workload: figure.Workload{Jobs: 1}},
+	})
+	if len(got) != 4 {
+		t.Fatalf("got %+v", got)
+	}
+	for m, want := range map[figure.Measure]string{figure.LateP50: "2 ms (1-3)", figure.LateP99: "10 ms", figure.LateMax: "n/a"} {
+		if text := got[0].spread(m).text("ms"); text != want {
+			t.Errorf("%s is %q, want %q", m, text, want)
+		}
+	}
+}
+
+// TestEveryMeasureIsShown checks that no result is available only as JSON.
+func TestEveryMeasureIsShown(t *testing.T) {
+	t.Parallel()
+	text := textOf(t, fileForTest())
+	for _, info := range figure.Infos() {
+		if !strings.Contains(text, "\n  "+info.Title+"  ") {
+			t.Errorf("%s has no row", info.Measure)
+		}
 	}
 }

@@ -1,15 +1,12 @@
-package report
+package benchreport
 
 import (
 	"bytes"
 	"encoding/xml"
 	"errors"
-	"fmt"
 	"io"
-	"math"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,8 +26,8 @@ func fileForTest() *figure.File {
 			for _, jobs := range []int{100, 1000} {
 				for repeat := range 2 {
 					m := figure.Measures{}
-					for n, info := range figure.Infos() {
-						m[info.Measure] = float64(n+1) * float64(i+repeat+1)
+					for _, info := range figure.Infos() {
+						m[info.Measure] = 11 * float64(i+repeat+1)
 					}
 					f.Figures = append(f.Figures, figure.Figure{
 						Subject: subject, Part: p, Repeat: repeat + 1, Measures: m,
@@ -55,51 +52,19 @@ func TestText(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"2 cores of A <B>, 8 GiB, linux/amd64 6.1, go1.26, 2026-01-02T03:04:05Z\n",
+		"2 cores of A <B>, 8 GiB, linux/amd64, go1.26, 2026-01-02T03:04:05Z\n",
 		"\nBase workload: 4 pods, 1000 jobs every 1s, all firing together, measured for\n  5s after 0s of warm-up\n",
 		"\nRecovery from a frozen store: ",
 		"  lateness p99  ",
-		"16.5 ms (11-22)", // the eleventh measure for the first store, over two repeats
+		"16.5 ms (11-22)", // the first store, over two repeats
 		"\nnote: belfry, etcd, base: failed: no server\n",
 		"\nnote: belfry, redis, daily: a <note>\n",
 		"\nnote: belfry, etcd, jobs: skipped: no time\n",
-		"\nnote: in 73 of 98 runs other programs used more than 20% of the machine's CPU\n  (up to 50%), ",
+		"\nnote: in 1 of 98 runs other programs used more than 20% of the machine's CPU\n  (up to 50%), ",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in\n%s", want, &text)
 		}
-	}
-}
-
-// TestPage checks that the HTML report contains the plots, escapes its input and loads no external
-// resources.
-func TestPage(t *testing.T) {
-	t.Parallel()
-	var page bytes.Buffer
-	if err := Of(fileForTest()).WriteHTML(&page); err != nil {
-		t.Fatal(err)
-	}
-	text := page.String()
-	for _, want := range []string{
-		"A &lt;B&gt;", "a &lt;note&gt;", `<section id="take-over">`, "prefers-color-scheme:dark", "failed: no server", "save &#34;&#34;",
-		"Memory of the store per job", "Lateness p99", "% of store limit)",
-	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is not in the page", want)
-		}
-	}
-	for _, bad := range []string{"<script", "src=", "@import", "url(", "ZgotmplZ", "NaN"} {
-		if strings.Contains(text, bad) {
-			t.Errorf("the page has %q", bad)
-		}
-	}
-	for _, link := range strings.Split(text, "http")[1:] {
-		if !strings.HasPrefix(link, "://www.w3.org/2000/svg") {
-			t.Errorf("the page names http%.30s", link)
-		}
-	}
-	if plots := strings.Count(text, "<svg "); plots < 25 {
-		t.Errorf("the page has %d plots", plots)
 	}
 }
 
@@ -115,7 +80,7 @@ func TestFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer in.Close()
-	if f, err := figure.Read(in); err != nil || len(f.Figures) != len(d.Figures) {
+	if f, err := figure.Read(in); err != nil || len(f.Figures) != len(d.File.Figures) {
 		t.Errorf("report.json holds %+v, %v", f, err)
 	}
 	svg, err := os.ReadFile(filepath.Join(dir, "comparison.svg"))
@@ -171,16 +136,11 @@ func TestPicture(t *testing.T) {
 		Measures: figure.Measures{figure.Expected: 200, figure.Missing: 1, figure.Duplicates: 30, figure.LateP99: 123.4, figure.PodsCPU: 0.25},
 	}
 	f.Figures = append([]figure.Figure{cron}, f.Figures...)
-	var svg bytes.Buffer
-	if err := Of(f).WriteSVG(&svg); err != nil {
-		t.Fatal(err)
-	}
-	text := svg.String()
-	rate := slices.IndexFunc(figure.Infos(), func(i figure.Info) bool { return i.Measure == figure.CeilingRate })
+	text := Of(f).chart()
 	for _, want := range []string{
 		">belfry compared with other Go schedulers</text>", ">100 jobs due at once</text>", ">123, 0.5% missing, 15% twice</text>", ">250</text>", ">no store</tspan>",
 		">not measured</text>", "Other programs used up to 50% of the machine",
-		fmt.Sprintf(">%v (ahead)</text>", math.Round(1.5*float64(rate+1))), // median of the maximum throughput over two repeats; see fileForTest
+		">17 (ahead)</text>", // median of the maximum throughput over two repeats; see fileForTest
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in the picture:\n%s", want, text)
@@ -190,9 +150,8 @@ func TestPicture(t *testing.T) {
 		t.Errorf("redis appears in the chart %d times, want once for jobs and once for tasks, and first", n)
 	}
 	f.Figures = nil
-	svg.Reset()
-	if err := Of(f).WriteSVG(&svg); err != nil || !strings.Contains(svg.String(), "No results for the base workload") {
-		t.Errorf("chart without figures: %s, %v", &svg, err)
+	if svg := Of(f).chart(); !strings.Contains(svg, "No results for the base workload") {
+		t.Errorf("chart without figures: %s", svg)
 	}
 }
 
@@ -230,27 +189,6 @@ func TestNumber(t *testing.T) {
 	} {
 		if got := number(v); got != want {
 			t.Errorf("%v is shown as %s, want %s", v, got, want)
-		}
-	}
-}
-
-func TestCostChart(t *testing.T) {
-	t.Parallel()
-	f := &figure.File{}
-	for pods, sent := range map[int]float64{4: 120, 40: 730} {
-		f.Figures = append(f.Figures, figure.Figure{
-			Subject: figure.Subject{Name: "belfry", Store: "redis"}, Part: figure.Tasks, Repeat: 1,
-			Workload: figure.Workload{Pods: pods, TaskLoad: fmt.Sprint("cost-", pods)}, Measures: figure.Measures{figure.TaskBytesOut: sent},
-		})
-	}
-	dir := t.TempDir()
-	if err := Of(f).WriteFiles(dir); err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"cost.svg", "report.html"} {
-		got, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil || !bytes.Contains(got, []byte("redis: 120 at 4<")) || !bytes.Contains(got, []byte("redis: 730 at 40<")) {
-			t.Errorf("%s lacks a point: %s, %v", name, got, err)
 		}
 	}
 }

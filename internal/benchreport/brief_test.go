@@ -1,4 +1,4 @@
-package report
+package benchreport
 
 import (
 	"strings"
@@ -50,33 +50,13 @@ note: belfry, redis-always, jobs: failed: no server
 	}
 }
 
-func TestMarkdown(t *testing.T) {
-	t.Parallel()
-	var text strings.Builder
-	if err := Of(keyFiguresForTest()).writeMarkdown(&text); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		"## Tasks\n\n| Figure | belfry, redis, fsync always |\n|---|--:|\n| 4 pods: submitted and run | 16,300/s |\n",
-		"\n- belfry, redis-always, base: a detail\n",
-		"\n- cron, redis, tasks: not supported: no tasks\n",
-	} {
-		if !strings.Contains(text.String(), want) {
-			t.Errorf("%q is not in\n%s", want, &text)
-		}
-	}
-}
-
 // TestPictureShowsTheDefaultClaimFirst also checks that the chart has the task throughput.
 func TestPictureShowsTheDefaultClaimFirst(t *testing.T) {
 	t.Parallel()
-	var svg strings.Builder
-	if err := Of(keyFiguresForTest()).WriteSVG(&svg); err != nil {
-		t.Fatal(err)
-	}
+	svg := Of(keyFiguresForTest()).chart()
 	for _, want := range []string{">17.0 (ahead: 2.0)<", ">16,300<", ">redis, no persistence<", "disk sync 250 µs"} {
-		if !strings.Contains(svg.String(), want) {
-			t.Errorf("%q is not in\n%s", want, &svg)
+		if !strings.Contains(svg, want) {
+			t.Errorf("%q is not in\n%s", want, svg)
 		}
 	}
 }
