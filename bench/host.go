@@ -18,6 +18,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/scratch"
 )
 
@@ -322,17 +323,10 @@ func (p *pod) execute(ctx context.Context, x record, takes time.Duration) error 
 
 // wait sleeps for d. If ctx is cancelled first, it returns the cause.
 func wait(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return nil
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
+	if d > 0 && !ctxtime.Sleep(ctx, d) {
 		return context.Cause(ctx)
-	case <-t.C:
-		return nil
 	}
+	return nil
 }
 
 // ready waits until every pod has opened a session.
