@@ -254,7 +254,7 @@ func FuzzSegment(f *testing.F) {
 	})
 }
 
-// TestLogOfManyObjectsIsReadInPages reads a log as version 0.3.0 has stored it for a slow job.
+// TestLogOfManyObjectsIsReadInPages reads a log as format 1 stores it for a slow job.
 func TestLogOfManyObjectsIsReadInPages(t *testing.T) {
 	a := must(Open(t.TempDir(), nil))
 	q := LogQuery{Job: "slow", Fire: time.Now()}

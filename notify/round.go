@@ -97,7 +97,7 @@ func (r *round) checkAgain(ctx context.Context) error {
 	return err
 }
 
-// saveQueues writes the queues if they have changed, because older pods ignore the progress counts.
+// saveQueues writes the queues if they have changed.
 func (r *round) saveQueues(ctx context.Context) error {
 	if !r.m.dirty && len(r.m.delivered) == 0 {
 		return nil

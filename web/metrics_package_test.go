@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/metrics"
 )
@@ -30,7 +31,7 @@ func TestBothSourcesGiveTheSameSeries(t *testing.T) {
 			t.Fatal(err)
 		}
 		full, light := metrics.New(), metrics.New().Of(s)
-		Handler(s, &Options{Metrics: full})
+		Handler(s, &Options{Metrics: full, Check: health.CheckOf(s.Store())})
 		full.JobLabel, light.JobLabel = true, true
 		retry := core.Event{Kind: core.EventRetry, Handler: "mail"}
 		full.Observe(retry)

@@ -89,7 +89,7 @@ func TestTaskListKeepsItsReleasedStates(t *testing.T) {
 			b.want(200, fields, "GET", "tasks", "")
 			b.want(200, fields, "GET", "tasks?state="+state, "")
 		}
-		b.want(400, "waiting", "GET", "tasks?state=queued", "")
+		b.want(422, "waiting", "GET", "tasks?state=queued", "")
 	})
 }
 

@@ -227,7 +227,8 @@ var errNoLeader = fmt.Errorf("%w: no member reports a leader", transport.ErrNotS
 
 // readRemote tries a read on each member until one succeeds. It starts with the member that
 // responded last.
-func readRemote[Q, R any](ctx context.Context, r *remoteClient, path string, seen uint64, q Q, encode func([]byte, Q) []byte, decode func([]byte) ([]R, error)) ([]R, error) {
+func readRemote[Q, R any](ctx context.Context, r *remoteClient, path string, seen uint64, q Q, encode func([]byte, Q) []byte, decode func([]byte) (R, error)) (R, error) {
+	var none R
 	body := encode(nil, q)
 	began := time.Now()
 	for {
@@ -239,18 +240,18 @@ func readRemote[Q, R any](ctx context.Context, r *remoteClient, path string, see
 			}
 			var respErr *transport.ResponseError
 			if errors.As(err, &respErr) && respErr.Code == codeInvalid {
-				return nil, fmt.Errorf("%w: %s", core.ErrInvalid, respErr.Message)
+				return none, fmt.Errorf("%w: %s", core.ErrInvalid, respErr.Message)
 			}
 			if ctx.Err() != nil {
-				return nil, fmt.Errorf("%w: %w", context.Cause(ctx), err)
+				return none, fmt.Errorf("%w: %w", context.Cause(ctx), err)
 			}
 			errs = append(errs, fmt.Errorf("%s: %w", host, err))
 		}
 		if expired := r.quorumWait.check(&r.settings, began, errors.Join(errs...)); expired != nil {
-			return nil, expired
+			return none, expired
 		}
 		if !ctxtime.Sleep(ctx, retryInterval) {
-			return nil, fmt.Errorf("%w: %w", context.Cause(ctx), errors.Join(errs...))
+			return none, fmt.Errorf("%w: %w", context.Cause(ctx), errors.Join(errs...))
 		}
 	}
 }

@@ -115,6 +115,8 @@ func TestLossOfUnconfirmedWritesIsNoRollback(t *testing.T) {
 	if _, err := outdated.Apply(t.Context(), nil); !errors.Is(err, core.ErrEpoch) {
 		t.Fatalf("the first call after an adoption: %v", err)
 	}
+	hasty := openFollowing(t, urlWithoutWait(t, primary, replica), &address)
+	apply(t, hasty, create("c", epochDay, "never confirmed"))
 	cases := []struct {
 		name  string
 		store *Store
@@ -124,7 +126,7 @@ func TestLossOfUnconfirmedWritesIsNoRollback(t *testing.T) {
 		{"learned of an adoption", outdated, nil},
 		{"connected", connect(confirm), nil},
 		{"connected without confirm", connect(""), nil},
-		{"connected without WAIT", openFollowing(t, urlWithoutWait(t, primary, replica), &address), core.ErrEpoch},
+		{"wrote without WAIT", hasty, core.ErrEpoch},
 	}
 	failOver(t, primary, replica)
 	address.Store(&replica.Addr)

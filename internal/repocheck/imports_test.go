@@ -132,8 +132,8 @@ func rules() []rule {
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, httponce, why, operation}},
 		{
-			dir: "web", own: []string{ctxtime, "archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", "internal/base/requestkey", collector, verified, watch, jobsyntax},
-			external: []string{promlib, otel}, tests: []string{"transfer", "metrics", "belfrytest"},
+			dir: "web", own: []string{ctxtime, "archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", "internal/base/requestkey", "metrics", collector, verified, watch, jobsyntax},
+			external: []string{promlib, otel}, tests: []string{"transfer", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
 		{dir: collector, own: []string{"core", health, watch, jobsyntax}, external: []string{promlib}},
@@ -143,7 +143,7 @@ func rules() []rule {
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}, tests: []string{"internal/base/requestkey"}},
-		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "web"}},
+		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "metrics", "web"}},
 		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", "internal/strictjson", jobsyntax, secretref, termtext, textfile}, external: []string{otel, "golang.org/x/sys"}, tests: []string{"belfrytest"}},
 		{
 			dir: "cli/internal/importer", own: []string{cliptext, "core", "cli/handlers", explain, textfile, timetext, "jobfile"},

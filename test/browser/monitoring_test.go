@@ -25,7 +25,7 @@ func TestHoldFormKeepsStrictness(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestFailureCountsThatAreLowerBounds renders responses with values that only an older pod or a full
+// TestFailureCountsThatAreLowerBounds renders responses with values that only a state without a streak or a full
 // incident log produces.
 func TestFailureCountsThatAreLowerBounds(t *testing.T) {
 	t.Parallel()

@@ -185,7 +185,7 @@ func (f *runFollower) printRun(ctx context.Context, status *core.JobStatus) erro
 		}
 		f.running, f.reason = f.run.Attempt, ""
 		return f.printOutput(ctx)
-	case f.run.Attempt > f.printed+1: // version 0.1.0 pods store no details of earlier attempts
+	case f.run.Attempt > f.printed+1: // the run has no details of its earlier attempts
 		a := explain.Attempt{Number: f.run.Attempt - 1, Retry: f.run.At}
 		f.printed = a.Number
 		fmt.Fprintf(f.w, "attempt %d did not succeed\n%s\n", a.Number, a.Next(now))

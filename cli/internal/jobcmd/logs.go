@@ -148,7 +148,7 @@ func printFullLog(ctx context.Context, env *cmdutil.Env, s client.Client, r arch
 		log, err = r.Log(ctx, q)
 	}
 	switch {
-	case err != nil && ended && tail.Cut == "" && tail.Wrote < 16_000: // the store has the whole output; older pods do not record a cut
+	case err != nil && ended && tail.Cut == "" && tail.Wrote < 16_000: // the store has the whole output; a stored outcome may not record a cut
 		return writeLog(env, func(yield func([]byte, error) bool) { yield([]byte(tail.Output), nil) })
 	case errors.Is(err, archive.ErrNoArchive):
 		return fmt.Errorf("%w; start the pods with --archive, or omit --full to see the end of the output", err)

@@ -60,8 +60,8 @@ func (plan *podPlan) ensureNotifyJob(ctx context.Context, s *core.Scheduler) {
 	}
 }
 
-// storeNotifyJob creates the notification job. In an existing job, it replaces only the retry policy
-// that versions up to 0.4.0 stored, with which one failing receiver slows the checks.
+// storeNotifyJob creates the notification job. In an existing job, it replaces only the former default
+// retry policy, with which one failing receiver slows the checks.
 func storeNotifyJob(ctx context.Context, s *core.Scheduler) error {
 	if err := s.Create(ctx, notify.Job()); !errors.Is(err, core.ErrExists) {
 		return err

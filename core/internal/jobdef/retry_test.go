@@ -22,7 +22,7 @@ func TestRetryJitterCanBeSwitchedOff(t *testing.T) {
 		t.Error("a requested delay was lengthened")
 	}
 	if got := spec.Features(); !slices.Equal(got, []string{"no-retry-jitter"}) {
-		t.Errorf("the job needs %q, which does not keep it from older pods", got)
+		t.Errorf("the job needs %q, which does not keep it from pods without the feature", got)
 	}
 
 	spec.Retry.Jitter = -0.5

@@ -14,7 +14,7 @@ import (
 )
 
 // TestOldPayloadsKeepTheirMeaning reads old payloads with each decoder. A copy or an edit of the record
-// must keep the payload as older pods know it, whereas a new job must be hidden from them.
+// must keep the payload as version 0.6.0 knows it, whereas a new job needs a feature which that version lacks.
 func TestOldPayloadsKeepTheirMeaning(t *testing.T) {
 	const secrets = `"secrets":{"t":"env:T"}`
 	var decoder Decoder

@@ -1,31 +1,24 @@
 package pod
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/eventloop"
 	"github.com/belfry-io/belfry/core/internal/finder"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/outbox"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // everyPod tracks the runs of every-pod jobs that other pods assign to this one (R26).
 type everyPod struct {
 	session *ownSession
-	loop    *eventloop.Loop
-	request func(context.Context, outbox.Request) (outbox.Reply, error)
 
 	// accepted holds when the pod has accepted each claim. Without it, a stale read could start a finished run again.
 	accepted map[string]time.Duration
-	rollouts sync.Map // ids of the jobs that watchRollouts polls
 }
 
 const (
@@ -72,25 +65,6 @@ func (pod *Pod) startAssignedRuns(job *heldJob, now clock.Reading) {
 			pod.start(job, *run, pod.session.id, now)
 		}
 	}
-}
-
-// watchRollouts polls a job until its rollouts are complete. An older pod does not know rollouts,
-// so when it ends the last live run it leaves the record without the due time that they need.
-func (e *everyPod) watchRollouts(id string) {
-	if _, watched := e.rollouts.LoadOrStore(id, true); watched {
-		return
-	}
-	ttl := e.session.ttl.Duration()
-	e.loop.Go(func(ctx context.Context) {
-		defer e.rollouts.Delete(id)
-		for done := false; !done && ctx.Err() == nil; {
-			ctxtime.Sleep(ctx, ttl/2)
-			call, cancel := context.WithTimeout(ctx, ttl)
-			reply, err := e.request(call, outbox.Request{Verb: "wake", Job: id, Event: step.Event{Type: step.EventWake}})
-			done = err == nil && len(reply.Before.Rollouts) == 0
-			cancel()
-		}
-	})
 }
 
 const (

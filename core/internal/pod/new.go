@@ -52,7 +52,7 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 
 	pod.outbox = outbox.New(outbox.Config{Client: client, Listener: host, Request: host.Request, Unreadable: pod.finder.ReportUnreadable})
 	pod.holder = &holder{session: pod.session, fleet: pod.fleet, finder: pod.finder, plan: pod.plan}
-	pod.everyPod = &everyPod{session: pod.session, loop: pod.loop, request: host.Request, accepted: map[string]time.Duration{}}
+	pod.everyPod = &everyPod{session: pod.session, accepted: map[string]time.Duration{}}
 	pod.heartbeat = &heartbeat{opts: opts, clock: client.Clock, handlers: jobdef.WithCapabilities(names)}
 	pod.env = step.Env{
 		TTL:         pod.session.ttl,

@@ -26,9 +26,6 @@ func (pod *Pod) reportChange(job *heldJob, effects *step.Effects, now clock.Read
 	if effects.Spec != nil {
 		job.Spec = effects.Spec
 	}
-	if effects.Rollout {
-		pod.everyPod.watchRollouts(job.Spec.ID)
-	}
 	if effects.Outbox != nil {
 		pod.deliverOutbox(job, effects.Outbox)
 	}

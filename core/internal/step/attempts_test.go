@@ -72,9 +72,9 @@ func TestAttemptsKnowTheirPods(t *testing.T) {
 	}
 }
 
-// TestAttemptsOutliveOlderPods decodes a state in which an older pod has ended a run but preserved
-// the list of past attempts. The ended run's attempts must be dropped, and the others kept.
-func TestAttemptsOutliveOlderPods(t *testing.T) {
+// TestAttemptsOfAnEndedRunAreDropped decodes a state whose list of past attempts still has those of
+// an ended run. The ended run's attempts must be dropped, and the others kept.
+func TestAttemptsOfAnEndedRunAreDropped(t *testing.T) {
 	t.Parallel()
 	const text = `{"f":1,"r":2,"runs":[{"f":7000000,"a":2,"d":9000000}],"tr":[{"f":5000000,"a":1,"k":2,"x":"gone"},` +
 		`{"f":7000000,"a":1,"k":2,"s":"s1","b":7000001,"e":7000002,"d":9000000,"x":"exit status 3","o":"disk full"}],"n":[1]}`

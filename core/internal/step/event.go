@@ -168,7 +168,6 @@ type Effects struct {
 	Replaced      bool         // a debounced put has replaced a task that had not started
 	Outbox        *ChainState  // outbox that the pod delivers after the commit
 	Past          clock.Micros // fire time of a one-off job that was not stored because it is too old
-	Rollout       bool         // a new every_pod trigger has pods that wait
 	Recovered     []uint64     // tokens of runs taken from other pods; step again with Env.Outputs to keep their output
 	Action        string       // the audited action that the step has carried out, if any
 	Announce      bool         // other pods must be notified of the change

@@ -18,7 +18,7 @@ type LatestFailure struct {
 	Error   string       `json:"x,omitempty"`
 
 	// FailedTriggers lists the latest failed trigger of an every_pod job, and the failed triggers that were
-	// still live then. It is nil if they are unknown, because an older pod has dropped the field.
+	// still live then. It is nil if they are unknown.
 	FailedTriggers []clock.Micros `json:"t,omitempty"`
 }
 

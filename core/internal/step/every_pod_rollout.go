@@ -131,7 +131,6 @@ func (s *stepper) fanOut(i int) {
 	if len(o.Pods) > 0 {
 		s.state.Rollouts = append(slices.Clip(s.state.Rollouts), o)
 		s.continueRollouts()
-		s.effects.Rollout = len(s.state.Rollouts) > 0
 	}
 }
 

@@ -12,8 +12,7 @@ import (
 )
 
 // A skip request is stored as a time range. When the cursor reaches the range, all fire times in
-// the range are recorded as skipped, usually in advance, and the cursor moves past them. Older pods
-// follow the cursor, so they honour the skip without knowing about ranges.
+// the range are recorded as skipped, usually in advance, and the cursor moves past them.
 //
 // The record also keeps the ranges themselves. When an edit changes the job's fire times, the
 // skipped outcomes that are still in the future are removed. The ranges are then applied to the new
@@ -54,8 +53,8 @@ type skipRange struct {
 	Reason  string       `json:"why,omitempty"`
 }
 
-// activeSkips returns a copy of the skip requests that have not expired. Older versions do not
-// store skip ranges, so their skips are reconstructed from the recent outcomes.
+// activeSkips returns a copy of the skip requests that have not expired. A skip that was
+// stored without its range is reconstructed from the recent outcomes.
 func (state *State) activeSkips(now clock.Micros) skips {
 	var active skips
 	if state.Skips != nil {
