@@ -99,7 +99,7 @@ func TestRelease_ClusterTopics(t *testing.T) {
 	storetest.Topics(t, open(t, proctest.StartCluster(t).URL("")))
 }
 
-// The ACL rule of version 0.4.0 allows only the main channel.
+// An ACL rule may allow only the main channel.
 func TestTopicsWithoutTheirChannels(t *testing.T) {
 	r := proctest.StartRedis(t)
 	if err := raw(t, r).ACLSetUser(t.Context(), "pod", append(aclRule("belfry"), "resetchannels", "&belfry:{meta}:feed")...).Err(); err != nil {

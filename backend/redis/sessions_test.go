@@ -86,9 +86,9 @@ func TestSessionsAreScannedOnlyAfterChanges(t *testing.T) {
 	}
 }
 
-// TestSessionOfAnOlderPodIsFound checks that a session opened by a version 0.1.0 pod is listed
-// immediately. Such pods update the commit number but not the session list token.
-func TestSessionOfAnOlderPodIsFound(t *testing.T) {
+// TestSessionWithoutAListTokenIsFound checks that a session is listed immediately if its commit has
+// not updated the session list token.
+func TestSessionWithoutAListTokenIsFound(t *testing.T) {
 	r := proctest.StartRedis(t)
 	s, c := open(t, r.URL("")), raw(t, r)
 	openSession(t, s, "new")

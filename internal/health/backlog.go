@@ -206,7 +206,7 @@ func (c *Cluster) progress(task *core.Job, q *core.QueueStatus) (lastStart time.
 			lastStart = explain.Later(lastStart, a.Started)
 		}
 	}
-	if !reported && q.Out > 0 { // pods up to version 0.4.0 report only a rate
+	if !reported && q.Out > 0 { // only the rate shows that tasks start
 		lastStart = c.Now
 	}
 	if c.timeSince(c.Now.Add(-Silence), task) < Silence { // a hold has only just ended
