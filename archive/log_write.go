@@ -114,7 +114,7 @@ func (l *logWriter) seal(flags int64) bool {
 
 	// The end of a large log stays with the rest of it. A large chunk must not overtake the small
 	// chunk before it, because a reader would see a gap.
-	packed := c.size < largeChunk && l.last < largeChunk && l.w.packs.Load()
+	packed := c.size < largeChunk && l.last < largeChunk
 	if c.size >= largeChunk && l.last > 0 && l.last < largeChunk {
 		l.w.queue.flushSegments()
 	}

@@ -92,7 +92,6 @@ func (u *upkeep) report(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	u.w.noteFleet(pods)
 	if err := u.chooseLedger(call); err != nil {
 		return err
 	}

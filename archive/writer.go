@@ -67,7 +67,6 @@ type Writer struct {
 
 	encoding chan struct{} // semaphore
 	buffered atomic.Int64  // bytes in unfinished chunks
-	packs    atomic.Bool   // see noteFleet
 
 	stopPolling, abort context.CancelFunc
 	uploading          sync.WaitGroup
@@ -214,10 +213,4 @@ func (w *Writer) put(ctx context.Context, o newObject) error {
 	}
 	w.backpressure.release(size, o.key)
 	return err
-}
-
-// noteFleet decides whether small chunks are packed. Pods of version 0.3.0 can neither read nor
-// expire segments, so packing waits until they have been upgraded.
-func (w *Writer) noteFleet(pods []core.Pod) {
-	w.packs.Store(!slices.ContainsFunc(pods, func(p core.Pod) bool { return p.ArchiveFormat == 1 }))
 }

@@ -38,11 +38,6 @@ func (r *taskLoadRun) overload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !r.ready[0].Dispatch { // such an older build cannot read the groups of a new Redis store
-		if err := client.UndoUpgrade(ctx); err != nil {
-			return err
-		}
-	}
 	backlog, urgent := overloadProducer(client), overloadProducer(client)
 	fill := taskPhase{To: r.w.Tasks, Within: r.w.TaskTimeout}
 	r.Progress("submitting %d tasks", fill.size())

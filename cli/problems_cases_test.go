@@ -404,14 +404,6 @@ func podProblemCases() []problemCase {
 			fix: restartPod,
 		},
 		{
-			kind: health.PodOutdated, severity: health.Severe, notifies: true, advice: "upgrade it",
-			create: func(x *site) {
-				x.run("maintenance hold --queue q --reason move")
-				x.inject(siteFaults{oldPod: "a"})
-			},
-			fix: (*site).repair,
-		},
-		{
 			kind: health.PodFull, severity: health.Notice, advice: "increase --concurrency",
 			create: occupyWorkers,
 			fix:    func(x *site) { x.start(core.Options{Name: "a", Concurrency: 4}) },
@@ -498,7 +490,7 @@ func storeProblemCases() []problemCase {
 		},
 		{
 			kind: health.Upgrading, severity: health.Notice, advice: "belfry upgrade finish",
-			create: func(x *site) { x.run("upgrade undo") },
+			create: (*site).setLevel1,
 		},
 		{
 			kind: health.Hold, severity: health.Notice, advice: "belfry maintenance resume",

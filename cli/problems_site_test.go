@@ -52,7 +52,6 @@ type siteFaults struct {
 	down     bool
 	badKey   string        // reads of this record fail
 	latency  time.Duration // of an empty write
-	oldPod   string        // its heartbeats look like those of version 0.2.0
 
 	blindPod string // it finds no due work
 
@@ -141,16 +140,6 @@ func (s *siteStore) Apply(ctx context.Context, ops []core.Op) (core.Applied, err
 	return applied, err
 }
 
-func (s *siteStore) Sessions(ctx context.Context) ([]core.Session, error) {
-	all, err := s.Store.Sessions(ctx)
-	for i := range all {
-		if all[i].Pod == s.site.current().oldPod {
-			all[i].Info = bytes.Replace(all[i].Info, []byte(`"mv":true`), []byte(`"mv":false`), 1)
-		}
-	}
-	return all, err
-}
-
 // withSite runs a test on a site that has no pods yet.
 func withSite(t *testing.T, test func(*site)) {
 	t.Helper()
@@ -170,6 +159,16 @@ func (x *site) must(err error) {
 	if err != nil {
 		x.t.Fatal(err)
 	}
+}
+
+// setLevel1 gives the store the metadata of an upgrade that has not been finished.
+func (x *site) setLevel1() {
+	recs, err := x.data.Get(x.t.Context(), core.GetQuery{Keys: []string{"belfry"}})
+	x.must(err)
+	state := bytes.Replace(recs[0].State, []byte(`"level":2`), []byte(`"level":1`), 1)
+	applied, err := x.data.Apply(x.t.Context(), []core.Op{{Old: recs[0], New: core.Record{State: state}}})
+	x.must(err)
+	x.must(applied.Results[0].Err)
 }
 
 func (x *site) connect() *siteStore { return &siteStore{Store: x.data.Connect(), site: x} }

@@ -50,7 +50,7 @@ func TestEveryReadCommandIsTested(t *testing.T) {
 		"job skip", "job unskip", "task enqueue", "task reschedule",
 		"queues set", "queues clear", "groups set", "groups clear", "archive forget", "calendar delete",
 		"maintenance hold", "maintenance resume", "maintenance cordon", "maintenance uncordon",
-		"token create", "token revoke", "upgrade finish", "upgrade undo", "raft transfer", "raft remove",
+		"token create", "token revoke", "upgrade finish", "raft transfer", "raft remove",
 	}
 	var check func(parent string, commands []*cli.Command)
 	check = func(parent string, commands []*cli.Command) {

@@ -76,11 +76,3 @@ func publicArchiveStatus(a *fleet.Archive) *ArchiveStatus {
 		LastDrop:    a.LastDrop.Time(),
 	}
 }
-
-// archiveFormatOf returns the highest format of archives that a pod reads.
-func archiveFormatOf(info *fleet.Info) int {
-	if info.ArchiveFormat == 0 && info.Generation() >= fleet.Version3 { // version 0.3.0 has archives, but does not report its format
-		return 1
-	}
-	return info.ArchiveFormat
-}

@@ -29,7 +29,7 @@ const (
 	AuditGroup       = "group"   // an [Override] of a group
 	AuditQueue       = "queue"   // an [Override] of a queue
 	AuditTasks       = "tasks"   // a change of many tasks; the name is their queue, if the filter names one
-	AuditBackend     = "backend" // a restore, a finished or abandoned migration, a change of the level, or a forgotten archive
+	AuditBackend     = "backend" // a restore, a finished or abandoned migration, a finished upgrade, or a forgotten archive
 )
 
 // An AuditEntry records one change, and who made it. See [Scheduler.Audit].

@@ -30,7 +30,7 @@ func (s *Scheduler) ArchiveAudit(keep func(context.Context, []AuditEntry) error)
 // any other pod would discard the entries.
 func (h *podHost) auditDuty() duty.Duty {
 	hasArchive := func(info *fleet.Info) bool { return info.ArchivesAudit }
-	knowsAudit := func(info *fleet.Info) bool { return info.Generation() >= fleet.Version3 }
+	anyPod := func(*fleet.Info) bool { return true }
 	since := h.scheduler.clock.StoreTime() - clock.Day
 	trim := func(ctx context.Context) time.Duration {
 		now := h.scheduler.clock.StoreTime()
@@ -43,7 +43,7 @@ func (h *podHost) auditDuty() duty.Duty {
 		return duty.AfterInterval
 	}
 	return duty.Duty{
-		On:        duty.OnePod(hasArchive, knowsAudit),
+		On:        duty.OnePod(hasArchive, anyPod),
 		Interval:  auditTrimInterval,
 		Wake:      h.auditAdded,
 		WakeDelay: auditTrimDelay,

@@ -22,11 +22,9 @@ func ExampleScheduler_SetOverride() {
 	}
 
 	// Throttle and hold one tenant for an hour, and then release it early.
-	oldPods, err := s.SetOverride(ctx, core.Override{Group: "acme", Limit: 2, Hold: true, Until: time.Now().Add(time.Hour)})
-	if err != nil {
+	if _, err := s.SetOverride(ctx, core.Override{Group: "acme", Limit: 2, Hold: true, Until: time.Now().Add(time.Hour)}); err != nil {
 		log.Panic(err)
 	}
-	fmt.Println("pods that ignore it:", len(oldPods))
 	if err := s.ClearOverride(ctx, core.OverrideFilter{Group: "acme", Hold: true}); err != nil {
 		log.Panic(err)
 	}
@@ -39,7 +37,6 @@ func ExampleScheduler_SetOverride() {
 		fmt.Println("limit:", group.Overrides[i].Limit, "hold:", group.Overrides[i].Hold)
 	}
 	// Output:
-	// pods that ignore it: 0
 	// limit: 2 hold: false
 }
 

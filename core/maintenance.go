@@ -43,8 +43,7 @@ type Hold struct {
 	Reason string    `json:"reason"`
 	Until  time.Time `json:"until,omitzero"` // zero means until [Scheduler.EndHold] is called
 
-	// Strict also stops the monitoring jobs. A hold is always strict if it was restored from a backup,
-	// or if version 0.3.0 has written it.
+	// Strict also stops the monitoring jobs. A hold is always strict if it was restored from a backup.
 	Strict bool `json:"strict,omitempty"`
 
 	// The Scheduler sets these fields.
@@ -113,8 +112,7 @@ func (s *Scheduler) Maintenance(ctx context.Context) (Maintenance, error) {
 }
 
 // Hold starts a hold, or replaces the hold on the same queue and keeps its Since. It returns
-// [ErrExists] if that hold ends later. Pods usually obey a hold within a second. Pods of version
-// 0.2.0 or earlier ignore it (see [Pod.Outdated]).
+// [ErrExists] if that hold ends later. Pods usually obey a hold within a second.
 func (s *Scheduler) Hold(ctx context.Context, h Hold) error {
 	var c validate.Errors
 	if h.Queue != "" {

@@ -92,21 +92,6 @@ func TestFailureOutputIsBounded(t *testing.T) {
 	})
 }
 
-func TestShortIncident(t *testing.T) {
-	whole := `{"job":"backup","fire":"2026-01-02T03:04:05Z","count":1,"kind":"failed","attempt":2,"token":18446744073709551615,"cause":"schedule",` +
-		`"pod":"a","session":"s","started":"2026-01-02T03:04:05Z","ended":"2026-01-02T03:04:06Z","error":"exit status 1","output":"` + strings.Repeat("x", 16<<10) + `"}`
-	short := core.ShortIncident([]byte(whole))
-	head, _, _ := strings.Cut(whole, `,"output"`)
-	if got := string(short); got != head+`,"cut":true}` {
-		t.Errorf("%s is left", got)
-	}
-	for _, same := range []string{"", "no outcome" + strings.Repeat(" ", 16<<10), head + "}", string(short)} {
-		if got := string(core.ShortIncident([]byte(same))); got != same {
-			t.Errorf("%.100s became %.100s", same, got)
-		}
-	}
-}
-
 // TestOutcomesAreOrderedByEndTime lets the run that ends first reach the store last.
 func TestOutcomesAreOrderedByEndTime(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -66,16 +65,12 @@ type OverrideFilter struct {
 // A limit or rate without an end waits for a temporary one to end (see [Override.ThenLimit]), so a program
 // can set its rates at every start. SetOverride returns [ErrExists] if the group has a hold that ends later.
 //
-// It returns the names of the pods that ignore the override, because they run version 0.4.0 or earlier.
+// The list ignoredBy is always empty, because every supported pod obeys overrides.
 // A group needs [RoleOperator], and a queue needs the same access as a [Hold].
 func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []string, err error) {
 	subject := overrideSubject{group: o.Group, queue: o.Queue}
 	fail := func(err error) ([]string, error) { return nil, fmt.Errorf("set an override: %w", err) }
 	if err := cmp.Or(subject.check(ctx), o.validate()); err != nil {
-		return fail(err)
-	}
-	pods, err := s.Pods(ctx)
-	if err != nil {
 		return fail(err)
 	}
 
@@ -93,12 +88,7 @@ func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []st
 	if err != nil {
 		return fail(err)
 	}
-	for i := range pods {
-		if pods[i].Ignores(&o) {
-			ignoredBy = append(ignoredBy, pods[i].Name)
-		}
-	}
-	return ignoredBy, nil
+	return nil, nil
 }
 
 // ClearOverride removes the selected settings, so that the values that they have suspended, or else the
@@ -114,11 +104,6 @@ func (s *Scheduler) ClearOverride(ctx context.Context, filter OverrideFilter) er
 		return fmt.Errorf("clear an override: %w", err)
 	}
 	return nil
-}
-
-// Ignores reports whether the pod may start runs in spite of an override, because of its version.
-func (p *Pod) Ignores(o *Override) bool {
-	return !p.ObeysOverrides && (o.Queue == "" || slices.Contains(p.Queues, o.Queue))
 }
 
 func (o *Override) validate() error {

@@ -67,7 +67,7 @@ func (s *Scheduler) Order(ctx context.Context, job Job, due time.Time) ([]Turn, 
 			Idle:    idleReason(&all[i], &info, min(at, clock.FromTime(now))),
 		}
 		turns[t.Session] = t
-		pods = append(pods, assign.NewAssignee(t.Session, info.AssignmentVersion, info.Sticky))
+		pods = append(pods, assign.NewAssignee(t.Session, info.Sticky))
 	}
 
 	d := assign.New(assign.Key{Queue: definition.QueueName(), Bucket: assign.BucketOf(at)}, stripes, pods)
@@ -134,21 +134,18 @@ type Pod struct {
 	Isolating    bool       `json:"isolating,omitzero"`      // the pod starts no other task, because a suspect has its last attempt
 
 	Held      []string `json:"held,omitempty"`      // the pod's queues that are on [Hold]
-	Finishing []string `json:"finishing,omitempty"` // the queues with runs that a hold or cordon would not let start; without Monitors, only queues with their own hold
+	Finishing []string `json:"finishing,omitempty"` // the queues with runs that a hold or cordon would not let start
 	Cordoned  bool     `json:"cordoned,omitzero"`   // see [Cordon]
-	Outdated  bool     `json:"outdated,omitzero"`   // the pod runs version 0.2.0 or earlier, which ignores maintenance and cannot migrate
 
-	Archive       *ArchiveStatus `json:"archive,omitempty"` // nil if the pod has no archive, or runs version 0.3.0 or earlier
-	ArchiveFormat int            `json:"-"`                 // highest format of archives that the pod's version reads; 0 for none
+	Archive *ArchiveStatus `json:"archive,omitempty"` // nil if the pod has no archive
 
-	// Monitors is false for pods of version 0.3.0 or earlier, which run no monitoring jobs during a
-	// hold (see [Job.IsMonitoring]) and whose notifications name an incident by the bare job ID.
-	Monitors     bool     `json:"monitors,omitzero"`
 	HeldStrictly []string `json:"held_strictly,omitempty"` // the queues in Held whose hold is strict
 
-	ObeysOverrides bool `json:"obeys_overrides,omitzero"` // false for version 0.4.0 or earlier; see [Override]
+	// These fields are always true. A command of version 0.6.0 reports a pod without them as too old.
+	Monitors       bool `json:"monitors,omitzero"`
+	ObeysOverrides bool `json:"obeys_overrides,omitzero"`
 
-	Features []string `json:"features,omitempty"` // the features of definitions that the pod supports, beyond those of version 0.4.0
+	Features []string `json:"features,omitempty"` // the required features of definitions that the pod supports
 
 	Problems []string `json:"problems,omitempty"` // see [Scheduler.ReportProblems]
 
@@ -210,14 +207,12 @@ func publicPods(peers []*fleet.Peer) []Pod {
 			Isolating:         info.Isolating,
 			Held:              info.Held,
 			HeldStrictly:      info.HeldStrictly,
-			ObeysOverrides:    info.Generation() >= fleet.Version5,
-			Monitors:          info.Generation() >= fleet.Version4,
+			ObeysOverrides:    true,
+			Monitors:          true,
 			Finishing:         info.Finishing,
 			Cordoned:          info.Cordoned,
-			Outdated:          info.Generation() < fleet.Version3,
 			Archive:           publicArchiveStatus(info.Archive),
 			Problems:          info.Problems,
-			ArchiveFormat:     archiveFormatOf(info),
 			HandlersTruncated: info.Truncated,
 		})
 	}

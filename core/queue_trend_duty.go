@@ -23,7 +23,7 @@ type queueTrends struct {
 
 // trendDuty counts the backlogs at intervals, because one reading cannot tell a burst from steady growth.
 func (h *podHost) trendDuty() duty.Duty {
-	counts := func(pod *fleet.Info) bool { return pod.Generation() >= fleet.Version5 && !pod.Draining } // older pods lack this duty
+	counts := func(pod *fleet.Info) bool { return !pod.Draining }
 	hasTrends := func(pod *fleet.Info) bool { return counts(pod) && len(pod.Trends) > 0 }
 	return duty.Duty{On: duty.OnePod(hasTrends, counts), Interval: trendInterval, Run: h.countBacklogs}
 }

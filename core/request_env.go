@@ -56,7 +56,6 @@ func (s *Scheduler) envAt(ctx context.Context, stamp *storeio.Stamp) (step.Env, 
 		NextClaim: func() string { return "" },
 		Actor:     ActorOf(ctx),
 		Move:      settings.Move,
-		Compact:   settings.CompactsTasks(),
 	}, nil
 }
 

@@ -191,7 +191,7 @@ func (s *Scheduler) write(ctx context.Context, req *request, op *Op) error {
 	own := s.pod.Load()
 	local := own != nil && own.Expects(op, &req.effects)
 	op.Announce = op.Announce && !local
-	s.client.SetTopic(op, TopicOf(op))
+	op.Topic = TopicOf(op)
 
 	r, err := storeio.SendUntilDefinite(ctx, op, func(ctx context.Context, op *Op) (Result, error) { return s.transmit(ctx, req, op) })
 	switch {
@@ -263,5 +263,5 @@ func (s *Scheduler) stepRequest(ctx context.Context, req *request, env *step.Env
 
 // finishRequests does the work that follows the changes of some requests.
 func (s *Scheduler) finishRequests(ctx context.Context, requests ...*request) error {
-	return errors.Join(s.recheckEncoding(ctx, requests...), s.auditRequests(ctx, requests...), s.recheckCalendars(ctx, requests...))
+	return errors.Join(s.auditRequests(ctx, requests...), s.recheckCalendars(ctx, requests...))
 }

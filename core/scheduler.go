@@ -170,7 +170,9 @@ func (s *Scheduler) Epoch() string {
 //
 // Before ctx is done, Run returns only with one of these errors:
 //   - [ErrClosed] if the store is closed.
-//   - [ErrFormat] if the store holds data from a newer version of belfry.
+//   - [ErrFormat] if the store has a newer format than this version supports. If the format changes
+//     later, the pod stops claiming at once, and shuts down.
+//   - [ErrConflict] if a pod older than version 0.6.0 is running when Run begins.
 //
 // If the store is emptied or rolled back, Run does not return. Instead, the pod stops claiming
 // triggers and reports [ErrEpoch] in an event of kind [EventStore]. The pod resumes when an
@@ -202,12 +204,16 @@ func (s *Scheduler) Run(ctx context.Context) error {
 func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 	for range ctxtime.Backoff(ctx, time.Second, time.Second) {
 		n, err := s.client.Initialize(ctx)
+		if err == nil {
+			err = s.checkPeers(ctx)
+		}
+		_, olderPods := errors.AsType[olderPodsError](err)
 		switch {
 		case err == nil:
 			return n, nil
 		case ctx.Err() != nil:
 			return 0, nil // cancellation while waiting is not a failure
-		case errors.Is(err, ErrClosed), errors.Is(err, ErrFormat):
+		case olderPods, errors.Is(err, ErrClosed), errors.Is(err, ErrFormat):
 			return 0, err
 		}
 		s.notifier.emit(Event{Kind: EventStore, Err: err})

@@ -23,8 +23,7 @@ type Space struct {
 	// backend has its own threshold, at which its [Checker] also reports a finding.
 	Low bool
 
-	// Cost lets a migration or [Scheduler.UndoUpgrade] estimate how much Used will grow. If it is
-	// zero, typical values apply.
+	// Cost lets a migration estimate how much Used will grow. If it is zero, typical values apply.
 	Cost SpaceCost
 }
 
@@ -36,8 +35,6 @@ type SpaceCost struct {
 
 	SlackPercent int // space that the allocator or page layout wastes, relative to the data
 	MaxSlack     int // limit of that waste in bytes for one record or entry; 0 means none
-
-	KeepsVersions bool // an update frees the space of the old version only later
 }
 
 // Space reports how full the store is. It returns the zero Space if the store is not a

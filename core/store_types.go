@@ -2,7 +2,6 @@ package core
 
 import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -65,11 +64,3 @@ const DefaultStripes = keyspace.DefaultStripes // 64
 // the range 0 to n-1. StripeOf computes the FNV-1a hash of the key, mixes the bits, and takes the
 // result modulo n. Stored data depends on this algorithm, so it must never change.
 func StripeOf(key string, n int) int { return keyspace.StripeOf(key, n) }
-
-// ShortIncident returns a compact version of an entry in the incident log. Pass the entry's Data
-// field, which holds an encoded [Outcome]. ShortIncident returns its input unchanged if the input
-// is already compact or cannot be decoded.
-//
-// Pods that run belfry 0.1.0 write large entries, with up to 16 KiB of handler output each. To save
-// space, a store can compact those entries when it receives them or at any later time.
-func ShortIncident(data []byte) []byte { return step.ShortIncident(data) }

@@ -139,8 +139,7 @@ func (v *surveyor) withoutLimited(ctx context.Context, entries []step.LaneEntry)
 	entries = slices.DeleteFunc(entries, func(entry step.LaneEntry) bool {
 		task := jobdef.Job{Queue: entry.Queue, Handler: entry.Handler}
 		hasRoom := func(p *fleet.Peer) bool {
-			supported := p.Status.Generation() >= fleet.Version4 || !entry.Ordered && entry.Deadline == 0
-			return supported && p.Status.CanRun(&task) && !p.Status.Backlog && !p.Status.Full
+			return p.Status.CanRun(&task) && !p.Status.Backlog && !p.Status.Full
 		}
 		return slices.ContainsFunc(pods, hasRoom)
 	})

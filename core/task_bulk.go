@@ -89,8 +89,8 @@ const (
 // among themselves. Unlike for single tasks, the series adds an audit entry and no incidents.
 //
 // [EraseTasks] also erases the errors of the matching tasks that no longer exist, whatever the State of
-// the filter. It needs an [IncidentRewriter] and a finished [Upgrade]. A handler that is still running
-// can leave another error, so repeat the change when it has returned.
+// the filter. It needs an [IncidentRewriter]. A handler that is still running can leave another error,
+// so repeat the change when it has returned.
 func (s *Scheduler) ChangeTasks(ctx context.Context, change TaskChange) (TaskChanges, error) {
 	b := &bulkChange{TaskChange: change, scheduler: s, access: accessOf(ctx), resume: change.After}
 	if err := b.run(ctx); err != nil {
@@ -132,10 +132,8 @@ func (b *bulkChange) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if b.Action == EraseTasks {
-		if err := b.checkErasure(ctx); err != nil {
-			return err
-		}
+	if _, ok := b.scheduler.store.(IncidentRewriter); b.Action == EraseTasks && !ok {
+		return errCannotErase()
 	}
 	if b.After == "" && !b.DryRun {
 		if err := b.audit(ctx); err != nil {

@@ -9,7 +9,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
@@ -17,19 +16,6 @@ import (
 
 // rewriteBatch is the number of entries in one call of an [IncidentRewriter].
 const rewriteBatch = 64
-
-// checkErasure refuses an erasure while older pods may join. Their incidents name no group, and as Raft
-// members they cannot apply a rewrite.
-func (b *bulkChange) checkErasure(ctx context.Context) error {
-	if _, ok := b.scheduler.store.(IncidentRewriter); !ok {
-		return errCannotErase()
-	}
-	level, _, err := b.scheduler.client.ReadLevel(ctx)
-	if err == nil && level <= meta.FirstLevel {
-		return &FieldError{Field: "action", Problem: "errors cannot be erased until the upgrade is finished", Remedy: "run belfry upgrade finish"}
-	}
-	return err
-}
 
 func errCannotErase() error {
 	return &FieldError{Field: "action", Problem: "this backend cannot change its incident log", Remedy: "delete the tasks without erasing their errors"}
@@ -136,7 +122,7 @@ func (b *bulkChange) rewrite(ctx context.Context, entries []Entry) error {
 		b.result.Errors += len(entries)
 		return nil
 	}
-	rewriter, _ := b.scheduler.store.(IncidentRewriter) // see checkErasure
+	rewriter, _ := b.scheduler.store.(IncidentRewriter) // run has checked it
 	for batch := range slices.Chunk(entries, rewriteBatch) {
 		switch err := rewriter.RewriteIncidents(ctx, batch); {
 		case errors.Is(err, errors.ErrUnsupported): // from a wrapper around the store

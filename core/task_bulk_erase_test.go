@@ -130,8 +130,6 @@ func TestRefusedErasureChangesNothing(t *testing.T) {
 		eraseTasks(c, core.WithAccess(t.Context(), editorElsewhere), change, "0 tasks, 0 errors, 0 unattributed")
 		expectRefusal(core.WithAccess(t.Context(), core.Access{operator}), c.Client(), "editor")
 		expectRefusal(t.Context(), clientOf(c, struct{ core.Store }{c.Store}), "cannot change its incident log")
-		c.Must(c.Client().UndoUpgrade(t.Context()))
-		expectRefusal(t.Context(), c.Client(), "belfry upgrade finish")
 		if after := placesOf(c, "acme@"); !slices.Equal(after, before) {
 			t.Errorf("got %q, want %q", after, before)
 		}

@@ -78,9 +78,6 @@ func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job, ti
 	err := s.request(ctx, req)
 	switch {
 	case errors.Is(err, ErrExists):
-		if err := s.recheckEncoding(ctx, req); err != nil { // the task's creator may have crashed before its own check
-			return Enqueued{}, req.wrap(err)
-		}
 		return Enqueued{Job: job.ID, Fire: req.spec.OneOff().Time(), Duplicate: true}, nil
 	case err != nil:
 		return Enqueued{}, err

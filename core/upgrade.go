@@ -9,96 +9,76 @@ import (
 	"github.com/belfry-io/belfry/core/internal/meta"
 )
 
-// An Upgrade describes the store's level, which decides the formats that are written. Pods of
-// version 0.4.0 and earlier support only level 1. An empty store starts at the latest level, and an
-// existing store gets there only through [Scheduler.FinishUpgrade].
+// An Upgrade describes the store's level, which is the version of its format. An empty store starts
+// at the latest level, and an existing store gets there only through [Scheduler.FinishUpgrade].
 type Upgrade struct {
-	Level      int      `json:"level"`
-	Latest     int      `json:"latest"`               // the highest level that this version supports
-	Incomplete bool     `json:"incomplete,omitzero"`  // a change of the level is in progress or was interrupted
-	OlderPods  []string `json:"older_pods,omitempty"` // the pods with a session that do not support Latest
+	Level     int      `json:"level"`
+	Latest    int      `json:"latest"`               // the highest level that this version supports
+	OlderPods []string `json:"older_pods,omitempty"` // the pods with a session that are too old for Latest
 }
 
 // Upgrade returns the status of the store's upgrade.
 func (s *Scheduler) Upgrade(ctx context.Context) (Upgrade, error) {
-	level, complete, err := s.client.ReadLevel(ctx)
+	settings, err := s.client.SettingsWithin(ctx, 0)
 	if err != nil {
 		return Upgrade{}, fmt.Errorf("cannot read the store's level: %w", err)
 	}
-	u := Upgrade{Level: level, Latest: meta.LatestLevel, Incomplete: !complete}
+	if settings.Stripes == 0 { // the store is empty
+		settings.Upgrade()
+	}
+	u := Upgrade{Level: settings.CurrentLevel(), Latest: meta.LatestFormat}
 	peers, err := fleet.ListPeers(ctx, s.store)
 	for _, peer := range peers {
-		if peer.Status.Generation() < fleet.Version5 {
+		if !peer.Status.Supports(meta.LatestFormat) {
 			u.OlderPods = append(u.OlderPods, peer.Pod)
 		}
 	}
 	return u, err
 }
 
-// FinishUpgrade raises the store to the latest level while pods and clients keep working. If it is
-// interrupted, call it again. It needs [RoleAdmin], and returns [ErrConflict] while an older pod has
-// a session. Older clients can still enqueue tasks afterwards, but cannot read the tasks that newer
-// clients enqueue.
+// FinishUpgrade raises the store to the latest level while pods and clients keep working. It needs
+// [RoleAdmin], and returns [ErrConflict] while a pod that is too old for that level has a session.
 func (s *Scheduler) FinishUpgrade(ctx context.Context) error {
-	u, err := s.beginLevelChange(ctx)
+	if err := requireAdmin(ctx); err != nil {
+		return err
+	}
+	if _, err := s.client.Initialize(ctx); err != nil {
+		return err
+	}
+	move, err := s.client.CurrentMove(ctx)
+	if err != nil {
+		return err
+	}
+	if move.Outgoing() {
+		return move.MigratedError()
+	}
+	u, err := s.Upgrade(ctx)
 	if err != nil {
 		return err
 	}
 	if len(u.OlderPods) > 0 {
-		return olderPodsError(strings.Join(u.OlderPods, ", "))
+		return olderPodsError("cannot finish the upgrade while pods of an older version have a session: " + strings.Join(u.OlderPods, ", ") +
+			"; upgrade or stop them, and try again when belfry pods no longer lists the older sessions")
 	}
-	// The recorded level is never below that of the layout, because pods act on the record.
-	if err := s.recordLevel(ctx, meta.LatestLevel, "upgraded", func(*meta.Settings) error { return nil }); err != nil {
+	if changed, err := s.client.Upgrade(ctx); err != nil || !changed {
 		return err
 	}
-	return s.client.SetLayout(ctx, meta.LatestLevel)
+	return s.auditOther(ctx, AuditBackend, "level", "upgraded", fmt.Sprint("to level ", u.Latest))
 }
 
-// beginLevelChange checks that the caller and this version may change the level.
-func (s *Scheduler) beginLevelChange(ctx context.Context) (Upgrade, error) {
-	if err := requireAdmin(ctx); err != nil {
-		return Upgrade{}, err
-	}
-	if _, err := s.client.Initialize(ctx); err != nil {
-		return Upgrade{}, err
-	}
-	move, err := s.client.CurrentMove(ctx)
-	if err != nil {
-		return Upgrade{}, err
-	}
-	if move.Outgoing() {
-		return Upgrade{}, move.MigratedError()
-	}
-	u, err := s.Upgrade(ctx)
-	if err == nil && u.Level > u.Latest {
-		err = fmt.Errorf("the store has level %d, but this program supports only level %d and earlier: %w", u.Level, u.Latest, ErrFormat)
-	}
-	return u, err
-}
-
-// recordLevel stores the level and ends any undo, unless check rejects the current metadata.
-func (s *Scheduler) recordLevel(ctx context.Context, level int, did string, check func(*meta.Settings) error) error {
-	changed := false
-	err := s.client.EditSettings(ctx, func(m *meta.Settings) error {
-		if err := check(m); err != nil {
-			return err
-		}
-		changed = changed || m.Level != level
-		m.Level, m.Undo = level, ""
-		return nil
-	})
-	if err != nil || !changed {
+// checkPeers returns an [olderPodsError] if a pod is running that this version cannot work with.
+func (s *Scheduler) checkPeers(ctx context.Context) error {
+	pods, err := fleet.UnsupportedPods(ctx, s.store)
+	if len(pods) == 0 {
 		return err
 	}
-	return s.auditOther(ctx, AuditBackend, "level", did, fmt.Sprint("to level ", level))
+	return olderPodsError("cannot start while pods older than belfry 0.6.0 are running: " + strings.Join(pods, ", ") +
+		"; upgrade them to 0.6.0 first, or stop them")
 }
 
-// An olderPodsError names the pods that prevent an upgrade.
+// An olderPodsError is a refusal that names the pods that are too old.
 type olderPodsError string
 
-func (e olderPodsError) Error() string {
-	return "cannot finish the upgrade while pods of an older version have a session: " + string(e) +
-		"; upgrade or stop them, and try again when belfry pods no longer lists the older sessions"
-}
+func (e olderPodsError) Error() string { return string(e) }
 
 func (olderPodsError) Unwrap() error { return ErrConflict }

@@ -5,10 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
-
-	"github.com/belfry-io/belfry/core"
 )
 
 // maxIncidentLength is PagerDuty's limit for a deduplication key.
@@ -16,12 +13,9 @@ const maxIncidentLength = 255
 
 // incidentNames decides the [Notice.Incident] of each job. It is part of the state, so it moves with
 // the jobs to another backend.
-//
-// Versions up to 0.3.0 identify an incident by the bare job ID, and drop this part of the state.
 type incidentNames struct {
 	// Cluster is a random prefix that separates this cluster's incidents from those of others. It is
-	// empty while an older pod can run the notifier, because that pod could not resolve an incident
-	// with a prefix.
+	// empty until the first check.
 	Cluster string `json:"cluster,omitempty"`
 
 	// Bare holds the alerts that were open when Cluster was chosen. They keep their bare names until
@@ -54,12 +48,11 @@ func (names *incidentNames) nameIncidents(notices []Notice) {
 }
 
 // updateIncidentNames must be called before a check creates notices. It chooses the cluster's prefix
-// once no older pod runs the notifier, and forgets the bare names whose alerts have been resolved.
-func (m *state) updateIncidentNames(pods []core.Pod) {
+// if the state has none, and forgets the bare names whose alerts have been resolved.
+func (m *state) updateIncidentNames() {
 	names := &m.Incidents
-	isOlderNotifier := func(p core.Pod) bool { return !p.Monitors && p.Serves(core.DefaultQueue, JobID) }
 	switch {
-	case names.Cluster == "" && !slices.ContainsFunc(pods, isOlderNotifier):
+	case names.Cluster == "":
 		names.Cluster = newClusterID()
 		names.Bare = m.reportedAlerts()
 	case len(names.Bare) > 0:

@@ -82,21 +82,6 @@ func TestIncidentsFromBeforeTheUpgradeAreResolved(t *testing.T) {
 	})
 }
 
-func TestIncidentsStayBareWhileAnOlderPodNotifies(t *testing.T) {
-	t.Parallel()
-	older := core.Pod{Queues: []string{core.DefaultQueue}, Handlers: []string{JobID}}
-	var m state
-	m.updateIncidentNames([]core.Pod{older})
-	if got := m.Incidents.of("job"); got != "job" {
-		t.Errorf("the incident is %q", got)
-	}
-	older.Handlers = []string{"exec"}
-	m.updateIncidentNames([]core.Pod{older})
-	if got := m.Incidents.of("job"); got != m.Incidents.Cluster+"/job" {
-		t.Errorf("the incident is %q", got)
-	}
-}
-
 func TestLongIncidentNamesDifferBetweenClusters(t *testing.T) {
 	t.Parallel()
 	a := incidentNames{Cluster: newClusterID()}

@@ -103,7 +103,7 @@ func (n *Notifier) check(ctx context.Context, inUse *state) (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.updateIncidentNames(x.Pods)
+	m.updateIncidentNames()
 	x.Migrating = x.Migrating || migration != nil
 	if x.tasksErr != nil {
 		m.checkErr = fmt.Errorf("cannot check the tasks: %w", x.tasksErr)

@@ -117,9 +117,6 @@ func TestChecks(t *testing.T) {
 		check(aheadStore{b.store}, core.ErrRefused, "differ by 3s")
 		b.put(job("a", core.Every(time.Hour), ""))
 		check(b.store, core.ErrRefused, "exist in both backends")
-		_, err := b.store.OpenSession(t.Context(), core.Session{ID: "s", Pod: "ancient", TTL: time.Minute, Info: []byte(`{"clk":946684801000000}`)})
-		must(t, err)
-		check(b.store, core.ErrRefused, "does not support migration: ancient")
 	})
 }
 

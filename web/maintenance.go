@@ -3,7 +3,6 @@ package web
 import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A maintenanceResponse lists the holds, cordons and overrides that are in effect.
@@ -11,18 +10,14 @@ type maintenanceResponse struct {
 	core.Maintenance
 
 	Effect   string   `json:"effect"`   // what happens to the work that becomes due during a hold
-	Warnings []string `json:"warnings"` // for example, one for each pod that is too old to obey
+	Warnings []string `json:"warnings"` // always empty
 }
 
 func (q *request) maintenance() (any, error) { return q.readMaintenance() }
 
 func (q *request) readMaintenance() (*maintenanceResponse, error) {
 	m, err := q.api.s.Maintenance(q.Context())
-	var pods []core.Pod
-	if err == nil && len(m.Holds)+len(m.Cordons)+len(m.Overrides) > 0 {
-		pods, err = q.api.s.Pods(q.Context())
-	}
-	return &maintenanceResponse{m, explain.HoldEffect, health.MaintenanceWarnings(&m, pods)}, err
+	return &maintenanceResponse{m, explain.HoldEffect, []string{}}, err
 }
 
 func (q *request) hold() (any, error) {

@@ -138,8 +138,8 @@ seconds.`,
 Groups that only tasks use are omitted. With more than 10,000 jobs, the jobs of up to 50 groups are counted.`,
 
 	"PUT /groups/{name}/override": `
-"ignored_by" names the pods that are too old to obey. "warnings" also reports a temporary value that stays in
-effect, and a value that allows more than the one that it replaces.`,
+"warnings" reports a temporary value that stays in effect, and a value that allows more than the one that it
+replaces.`,
 
 	"DELETE /groups/{name}/override": `
 Each setting is limit, rate or hold. The status is 404 if there is nothing to clear.`,

@@ -27,8 +27,7 @@ type queueOverrideBody struct {
 // An overrideResponse reports why a stored override does not take full effect at once, and where it
 // allows more than the value that it replaces.
 type overrideResponse struct {
-	IgnoredBy []string `json:"ignored_by,omitempty"`
-	Warnings  []string `json:"warnings"`
+	Warnings []string `json:"warnings"`
 }
 
 func (q *request) overrideGroup() (any, error) {
@@ -59,16 +58,15 @@ func (q *request) overrideQueue() (any, error) {
 
 func (q *request) setOverride(o *core.Override) (any, error) {
 	raised := explain.RaiseWarnings(q.Context(), q.api.s, o)
-	ignoredBy, err := q.api.s.SetOverride(q.Context(), *o)
-	if err != nil {
+	if _, err := q.api.s.SetOverride(q.Context(), *o); err != nil {
 		return nil, err
 	}
 	m, err := q.api.s.Maintenance(q.Context())
 	if err != nil {
 		return nil, fmt.Errorf("the override is stored, but its result is unknown: %w", err)
 	}
-	warnings := append(explain.OverrideWarnings(o, ignoredBy, m.Overrides), raised...)
-	return &overrideResponse{IgnoredBy: ignoredBy, Warnings: warnings}, nil
+	warnings := append(explain.OverrideWarnings(o, m.Overrides), raised...)
+	return &overrideResponse{Warnings: warnings}, nil
 }
 
 func (q *request) clearGroupOverride() (any, error) {

@@ -48,7 +48,7 @@ func (s *Store) Space(ctx context.Context) (core.Space, error) {
 	}
 	fullest.Low = low
 	// A record has three keys. A value that just exceeds a database page wastes most of two pages.
-	fullest.Cost = core.SpaceCost{Record: 130, KeyCopies: 3, SlackPercent: 150, MaxSlack: 8 << 10, KeepsVersions: true}
+	fullest.Cost = core.SpaceCost{Record: 130, KeyCopies: 3, SlackPercent: 150, MaxSlack: 8 << 10}
 	return fullest, nil
 }
 

@@ -27,6 +27,7 @@ type batch struct {
 	mayHaveWritten bool   // a request that may have changed data has been sent
 	server         string // name of the view that responded first
 	needsInit      bool   // the store is new and needs its first epoch
+	firstCommit    bool   // the batch is the first write to a new store
 	outOfMemory    bool   // the server has reported that it is out of memory
 	resend         []int  // operations to send again because this round corrected their header
 }
@@ -77,6 +78,9 @@ func (s *Store) apply(ctx context.Context, ops []core.Op) (core.Applied, error) 
 		default:
 			b.RefuseLeft(err)
 		}
+	}
+	if b.firstCommit && !s.layout.cluster {
+		s.startGroupIndex(ctx)
 	}
 	return b.Applied, nil
 }
@@ -198,6 +202,7 @@ func (b *batch) markUncertain(positions []int, cause error) {
 
 // recordResults records the results of a call that received a response.
 func (b *batch) recordResults(p *plan, r reply) {
+	b.firstCommit = b.firstCommit || len(p.ops) > 0 && r.epoch.commit == 1
 	for _, at := range p.ops {
 		if !b.Ops[at].Delete {
 			b.Applied.Results[at].Version = uint64(r.now) //nolint:gosec // the server time is positive

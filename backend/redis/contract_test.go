@@ -38,14 +38,8 @@ func contract(t *testing.T, r *proctest.Redis, url func(prefix string) string) {
 	backendtest.Run(t, func(*testing.T) backendtest.Place {
 		prefix := fmt.Sprintf("place%d", count.Add(1))
 		return backendtest.Place{
-			Connect: func(ctx context.Context) (core.Store, error) {
-				s, err := tryOpen(ctx, url(prefix))
-				if err == nil {
-					_, err = s.SetLevel(ctx, groupFormat) // as the engine does in a new store
-				}
-				return s, err
-			},
-			Empty: func(ctx context.Context) error { return erase(ctx, r, prefix) },
+			Connect: func(ctx context.Context) (core.Store, error) { return tryOpen(ctx, url(prefix)) },
+			Empty:   func(ctx context.Context) error { return erase(ctx, r, prefix) },
 		}
 	})
 }

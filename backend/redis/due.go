@@ -106,7 +106,7 @@ func (s *Store) mergeStripes(ctx context.Context, r *readPipeline, q core.DueQue
 		m.Add(part, len(part) >= share)
 	}
 	entries, more = m.Result()
-	return slices.Compact(entries), more, nil // an older client can repeat an entry of the group index
+	return slices.Compact(entries), more, nil // a striped index can repeat an entry of the group index
 }
 
 // upperBound returns the end of the query's range in ZCOUNT syntax.
@@ -224,9 +224,6 @@ func (s *Store) dueRecords(
 	}
 	if err != nil {
 		return nil, 0, err
-	}
-	if s.layout.reachesGroups(q) {
-		s.dropStale(ctx, r, entries, page)
 	}
 	recs = page[:0]
 	for i, rec := range page {

@@ -33,9 +33,6 @@ func (s *Store) Watch(ctx context.Context, fn func(core.Change)) error {
 	defer cancel()
 	defer context.AfterFunc(s.lifetime, cancel)()
 
-	// Pods do this work and one-off clients do not. It outlasts the watch, which a pod may replace.
-	s.truncating.Do(func() { s.calls.Go(func() { s.truncateIncidents(s.lifetime) }) })
-
 	n := 0 // a cluster forwards messages to all nodes, so any node will do
 	for failures := 0; ctx.Err() == nil; failures++ {
 		v := s.current()

@@ -12,38 +12,28 @@ import (
 )
 
 // A group entry is an entry of groupQueue from firstGroupScore on, where the engine keeps the lanes
-// of groups. Both values are part of format 2; see "The group index" in DESIGN.md.
+// of groups. Both values are part of the stored format; see "The group index" in DESIGN.md.
 const (
 	groupQueue      = "~waiting"
 	firstGroupScore = 1 << 49
 )
-
-// groupFormat is the format that has a group index, and also the level from which it is used.
-const groupFormat = 2
 
 var (
 	//go:embed scripts/groups_guard.lua
 	guardText string
 	//go:embed scripts/groups_gather.lua
 	gatherText string
-	//go:embed scripts/groups_repair.lua
-	repairText string
 	//go:embed scripts/count.lua
 	countText string
 )
 
-// groupState holds a client's scripts and timers for the group index. The timers only save calls,
-// because the scripts read the format themselves.
-//
-// Only a pod's reads move and repair entries. Older pods cannot see the group index, so a move by
-// any other client could hide tasks from the only pods that there are.
+// groupState holds a client's scripts for the group index.
 type groupState struct {
-	ranges, page, count      *goredis.Script // preceded by the guard
-	countAll, gather, repair *goredis.Script
+	ranges, page, count *goredis.Script // preceded by the guard
+	countAll, gather    *goredis.Script
 
-	batch       int   // entries that one script call moves
-	readPause   pause // follows a read that the guard has ended
-	repairPause pause // follows a repair that changed nothing
+	batch     int   // entries that one script call moves
+	readPause pause // follows a read that the guard has ended
 }
 
 func newGroupState() *groupState {
@@ -53,7 +43,6 @@ func newGroupState() *groupState {
 		count:    goredis.NewScript(guardText + countText),
 		countAll: goredis.NewScript(countText),
 		gather:   goredis.NewScript(gatherText),
-		repair:   goredis.NewScript(repairText),
 		batch:    1000,
 	}
 }
@@ -86,15 +75,6 @@ func (l layout) onlyGroups(q core.DueQuery) bool {
 	return l.reachesGroups(q) && q.From.UnixMicro() >= firstGroupScore && q.Stripes[len(q.Stripes)-1] < shards
 }
 
-// moveKeys returns the first keys of the scripts that move group entries.
-func (l layout) moveKeys() []string {
-	keys := []string{l.epoch(0), l.groups()}
-	for stripe := range shards {
-		keys = append(keys, l.due(stripe, groupQueue))
-	}
-	return keys
-}
-
 // mergedKeys returns the group index, followed by the striped indexes of q.
 func (l layout) mergedKeys(q core.DueQuery) []string {
 	keys := append(make([]string, 0, 1+len(q.Stripes)), l.groups())
@@ -115,8 +95,8 @@ func (s *Store) readGroups(ctx context.Context, r *readPipeline, q core.DueQuery
 		return list, ok, err
 	}
 	s.groups.readPause.start()
-	if reply == int64(groupFormat) && s.isPod.Load() {
-		_, _ = s.gather(ctx, r, "") // the read must also succeed on a server that rejects writes
+	if s.isPod.Load() { // any other client may be read-only
+		_ = s.gather(ctx, r) // the read must also succeed on a server that rejects writes
 	}
 	return nil, false, nil
 }
@@ -136,35 +116,17 @@ func (s *Store) groupEntries(ctx context.Context, r *readPipeline, q core.DueQue
 	return entries, true, err
 }
 
-// gather runs groups_gather.lua, and reports whether entries may be left to move.
-func (s *Store) gather(ctx context.Context, r *readPipeline, setFormat string) (bool, error) {
-	return r.script(ctx, s.groups.gather, s.layout.moveKeys(), setFormat, int64(firstGroupScore), s.groups.batch).Bool()
+// gather runs groups_gather.lua.
+func (s *Store) gather(ctx context.Context, r *readPipeline) error {
+	keys := []string{s.layout.epoch(0), s.layout.groups()}
+	for stripe := range shards {
+		keys = append(keys, s.layout.due(stripe, groupQueue))
+	}
+	return r.script(ctx, s.groups.gather, keys, int64(firstGroupScore), s.groups.batch).Err()
 }
 
-// repair runs groups_repair.lua for the given records, and returns the number of changes.
-func (s *Store) repair(ctx context.Context, r *readPipeline, records []string) (int, error) {
-	keys, args := s.layout.moveKeys(), []any{int64(firstGroupScore)}
-	for _, key := range records {
-		keys = append(keys, s.layout.state(shardOf(key)))
-		args = append(args, key)
-	}
-	return r.script(ctx, s.groups.repair, keys, args...).Int()
-}
-
-// dropStale repairs the group entries that disagree with their records in page. An older client
-// leaves such entries behind, but usually the record has only changed since its entry was read.
-func (s *Store) dropStale(ctx context.Context, r *readPipeline, entries []entry, page []core.Record) {
-	var stale []string
-	for i := range page {
-		agrees := page[i].Queue == groupQueue && float64(page[i].Due.UnixMicro()) == entries[i].score
-		if !agrees && entries[i].score >= firstGroupScore {
-			stale = append(stale, entries[i].key)
-		}
-	}
-	if len(stale) == 0 || !s.isPod.Load() || s.groups.repairPause.active() {
-		return
-	}
-	if changes, _ := s.repair(ctx, r, stale); changes == 0 { // after an error, a later read tries again
-		s.groups.repairPause.start()
-	}
+// startGroupIndex lets the readers of a new store use the group index alone. If it fails, a pod's
+// first read of a group does the same.
+func (s *Store) startGroupIndex(ctx context.Context) {
+	_, _ = read(ctx, s, func(ctx context.Context, r *readPipeline) (any, error) { return nil, s.gather(ctx, r) })
 }

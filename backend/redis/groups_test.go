@@ -13,12 +13,15 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
-// openOlder returns a client that writes as version 0.4.0 does: it knows neither the new fields of the
-// epoch hash nor the group index.
+// openOlder returns a client that writes as version 0.6.0 does: it adds group entries to the striped
+// indexes unless the format is 2.
 func openOlder(t *testing.T, url string) *Store {
 	t.Helper()
 	text := applyText
-	for current, older := range map[string]string{", 'format', 'gathered')": ")", "staleIndex = KEYS[#KEYS]": "staleIndex = KEYS[-leaves]"} {
+	for current, older := range map[string]string{
+		"'by', 'gathered')":        "'by', 'gathered', 'format')",
+		"then index = KEYS[#KEYS]": "then index = e[7] == '2' and KEYS[#KEYS] or KEYS[-enters]",
+	} {
 		if !strings.Contains(text, current) {
 			t.Fatalf("apply.lua no longer contains %s", current)
 		}
@@ -78,23 +81,27 @@ func dueOverPages(t *testing.T, s core.Store, q core.DueQuery) (all []string) {
 	}
 }
 
-// stepTo does one part of a change of the level, as a client does that is then killed.
-func stepTo(t *testing.T, s *Store, level int) (done bool) {
+// setFormat1 removes the fields of the epoch hash that a store in format 1 lacks.
+func setFormat1(t *testing.T, r *proctest.Redis, s *Store) {
 	t.Helper()
-	done, err := s.SetLevel(t.Context(), level)
-	if err != nil {
+	if err := raw(t, r).HDel(t.Context(), s.layout.epoch(0), "format", "gathered").Err(); err != nil {
 		t.Fatal(err)
 	}
-	if has, err := s.HasLevel(t.Context(), level); err != nil || done && !has {
-		t.Fatalf("HasLevel(%d) = %v, %v after the last step", level, has, err)
-	}
-	return done
 }
 
-func endPauses(s *Store) {
-	s.groups.readPause.since.Store(nil)
-	s.groups.repairPause.since.Store(nil)
+// withEntriesInBothPlaces fills a store in format 1. The first five entries are in the group index,
+// and the other five are in the striped indexes.
+func withEntriesInBothPlaces(t *testing.T, r *proctest.Redis, s *Store) {
+	t.Helper()
+	addGroupEntries(t, s, 0, 5)
+	setFormat1(t, r, s)
+	addGroupEntries(t, openOlder(t, r.URL("")), 5, 10)
+	if n := raw(t, r).ZCard(t.Context(), s.layout.groups()).Val(); n != 5 {
+		t.Fatalf("the group index has %d entries, want 5", n)
+	}
 }
+
+func endPause(s *Store) { s.groups.readPause.since.Store(nil) }
 
 // A groupModel makes the same random writes to Redis and to the memory store.
 type groupModel struct {
@@ -103,7 +110,6 @@ type groupModel struct {
 	t              *testing.T
 	current, older *Store
 	want           *memory.Store
-	stale          bool // an older client may have left stale entries
 }
 
 func (m *groupModel) write(writer *Store) {
@@ -123,7 +129,6 @@ func (m *groupModel) write(writer *Store) {
 	for s, batch := range ops {
 		apply(m.t, s, batch...)
 	}
-	m.stale = m.stale || writer == m.older
 }
 
 func (m *groupModel) compare() {
@@ -132,23 +137,13 @@ func (m *groupModel) compare() {
 	q.Limit = 1 + m.IntN(20)
 	want := dueOverPages(m.t, m.want, q)
 	if len(q.Stripes) >= shards {
-		if n, err := m.current.CountDue(m.t.Context(), q); err != nil || n < len(want) || n > len(want) && !m.stale {
+		if n, err := m.current.CountDue(m.t.Context(), q); err != nil || n != len(want) {
 			m.t.Fatalf("CountDue(%+v) = %d, %v, want %d", q, n, err, len(want))
 		}
 	}
 	if got := dueOverPages(m.t, m.current, q); !slices.Equal(got, want) {
 		m.t.Fatalf("Due(%+v) = %v, want %v", q, got, want)
 	}
-}
-
-// settle completes a change of the level and reads all entries, after which counts must be exact.
-func (m *groupModel) settle(level int) {
-	for done := false; !done; {
-		done = stepTo(m.t, m.current, level)
-	}
-	endPauses(m.current)
-	dueOverPages(m.t, m.current, groupQuery(0, 8))
-	m.stale = false
 }
 
 func TestGroupIndexMatchesMemoryStore(t *testing.T) {
@@ -162,15 +157,13 @@ func TestGroupIndexMatchesMemoryStore(t *testing.T) {
 			m := &groupModel{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, current: openAsPod(t, url), older: openOlder(t, url), want: memory.New()}
 			m.current.groups.batch = 4
 			for range 250 {
-				switch level := min(2, 1+m.IntN(3)); m.IntN(8) {
-				case 0:
+				switch m.IntN(8) {
+				case 0, 1:
 					m.write(m.older)
-				case 1:
-					stepTo(t, m.current, level)
 				case 2:
-					m.settle(level)
+					setFormat1(t, r, m.current)
 				case 3, 4:
-					endPauses(m.current)
+					endPause(m.current)
 				default:
 					m.write(m.current)
 				}
@@ -184,14 +177,14 @@ func TestGroupReadTakesOneRange(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t)
 	s, admin := openAsPod(t, r.URL("")), raw(t, r)
-	stepTo(t, s, 2)
-	addGroupEntries(t, openOlder(t, r.URL("")), 0, 10)
+	withEntriesInBothPlaces(t, r, s)
 	if _, err := s.Adopt(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	dueOverPages(t, s, groupQuery(0, 1)) // moves the older client's entries
-	addGroupEntries(t, s, 10, 20)
-	endPauses(s)
+	addGroupEntries(t, s, 10, 15)
+	addGroupEntries(t, openOlder(t, r.URL("")), 15, 20)
+	endPause(s)
 
 	admin.ConfigResetStat(t.Context())
 	page, err := s.Due(t.Context(), groupQuery(0, 20))
@@ -201,22 +194,18 @@ func TestGroupReadTakesOneRange(t *testing.T) {
 	}
 }
 
-// Older pods cannot see the group index, so a dashboard or a command must not move their tasks there.
 func TestReadsWithoutASessionLeaveTheGroupIndexAlone(t *testing.T) {
 	t.Parallel()
 	r := proctest.StartRedis(t)
-	s, older, admin := open(t, r.URL("")), openOlder(t, r.URL("")), raw(t, r)
-	stepTo(t, s, 2)
-	addGroupEntries(t, s, 0, 5)
-	addGroupEntries(t, older, 5, 10)
-	apply(t, older, core.Op{Old: get(t, older, "task0"), Delete: true}) // leaves a stale entry
+	s, admin := open(t, r.URL("")), raw(t, r)
+	withEntriesInBothPlaces(t, r, s)
 
 	changes := func() string {
 		return parseInfo(admin.Info(t.Context(), "persistence").Val())["rdb_changes_since_last_save"]
 	}
 	before := changes()
-	if got := dueOverPages(t, s, groupQuery(0, 10)); len(got) != 9 {
-		t.Errorf("read %v, want 9 tasks", got)
+	if got := dueOverPages(t, s, groupQuery(0, 10)); len(got) != 10 {
+		t.Errorf("read %v, want 10 tasks", got)
 	}
 	if after := changes(); after != before || before == "" {
 		t.Errorf("the server counts %q changes before the read and %q after it", before, after)
@@ -227,20 +216,16 @@ func TestGroupIndexOnServerThatRejectsWrites(t *testing.T) {
 	t.Parallel()
 	for _, setting := range []string{"maxmemory", "min-replicas-to-write"} {
 		r := proctest.StartRedis(t)
-		s, older := openAsPod(t, r.URL("")), openOlder(t, r.URL(""))
-		stepTo(t, s, 2)
-		addGroupEntries(t, s, 0, 5)
-		addGroupEntries(t, older, 5, 10)
-		apply(t, older, core.Op{Old: get(t, older, "task0"), Delete: true})
+		s := openAsPod(t, r.URL(""))
+		withEntriesInBothPlaces(t, r, s)
 		if err := raw(t, r).ConfigSet(t.Context(), setting, "1").Err(); err != nil {
 			t.Fatal(err)
 		}
-		if got := dueOverPages(t, s, groupQuery(0, 10)); len(got) != 9 {
+		if got := dueOverPages(t, s, groupQuery(0, 10)); len(got) != 10 {
 			t.Errorf("with %s: %v", setting, got)
 		}
-		if setting == "maxmemory" {
-			stepTo(t, s, 1)
-			stepTo(t, s, 2)
+		if n := raw(t, r).ZCard(t.Context(), s.layout.groups()).Val(); setting == "maxmemory" && n != 10 {
+			t.Errorf("a full server has %d entries in the group index, want 10", n)
 		}
 	}
 }
@@ -260,6 +245,10 @@ func TestEngineUsesGroupIndexInNewStore(t *testing.T) {
 	}
 	if n := raw(t, r).ZCard(t.Context(), store.layout.groups()).Val(); n != 2 {
 		t.Errorf("the group index has %d entries, want 2", n)
+	}
+	// Without these fields, version 0.6.0 reports an interrupted upgrade.
+	if e := raw(t, r).HGetAll(t.Context(), store.layout.epoch(0)).Val(); e["format"] != "2" || e["gathered"] != e["n"] {
+		t.Errorf("the epoch hash is %v, want format 2 and all entries gathered", e)
 	}
 }
 
@@ -295,7 +284,6 @@ func TestGroupIndexStartsAtTheEnginesFirstGroup(t *testing.T) {
 func TestSampleCoversTheRange(t *testing.T) {
 	t.Parallel()
 	s := open(t, proctest.StartRedis(t).URL(""))
-	stepTo(t, s, 2)
 	addGroupEntries(t, s, 0, 300)
 	q := groupQuery(100, 200)
 	q.Limit = 10

@@ -90,14 +90,8 @@ func TestRelease_ContractOnShardedEndpoint(t *testing.T) {
 	backendtest.Run(t, func(*testing.T) backendtest.Place {
 		prefix := fmt.Sprintf("place%d", count.Add(1))
 		return backendtest.Place{
-			Connect: func(ctx context.Context) (core.Store, error) {
-				s, err := openSharded(ctx, r, prefix)
-				if err == nil {
-					_, err = s.SetLevel(ctx, groupFormat)
-				}
-				return s, err
-			},
-			Empty: func(ctx context.Context) error { return erase(ctx, r, prefix) },
+			Connect: func(ctx context.Context) (core.Store, error) { return openSharded(ctx, r, prefix) },
+			Empty:   func(ctx context.Context) error { return erase(ctx, r, prefix) },
 		}
 	})
 }

@@ -38,8 +38,6 @@ type Store struct {
 	isPod    atomic.Bool                 // the client has opened a session
 	plans    sync.Pool                   // reusable *plan values
 
-	truncating sync.Once // starts truncateIncidents
-
 	clock        referenceClock
 	topologyLock chan struct{} // held while the cluster topology is reloaded
 

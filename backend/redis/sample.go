@@ -31,7 +31,7 @@ func (s *Store) SampleDue(ctx context.Context, q core.DueQuery) ([]core.Record, 
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("sample: %w", err)
-	case len(recs) == 0: // as in format 1
+	case len(recs) == 0: // the entries may still be in the striped indexes
 		return nil, errors.ErrUnsupported
 	}
 	return recs, nil

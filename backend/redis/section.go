@@ -21,7 +21,7 @@ type sectionKey struct {
 	leavesIndex   bool
 
 	grouped, wasGrouped bool // the new entry, and the entry that is left, are group entries
-	staysInQueue        bool // the format decides whether the entry leaves its sorted set
+	staysInQueue        bool // the entry may remain in its sorted set, so it must not share a removal
 }
 
 func (l layout) sectionKeyOf(op *core.Op) sectionKey {

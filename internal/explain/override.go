@@ -2,7 +2,6 @@ package explain
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -40,11 +39,8 @@ func OverrideText(o *core.Override) string {
 
 // OverrideWarnings returns the reasons for which a stored override does not take full effect at once.
 // inEffect is [core.Maintenance.Overrides] after the change.
-func OverrideWarnings(set *core.Override, ignoredBy []string, inEffect []core.Override) []string {
+func OverrideWarnings(set *core.Override, inEffect []core.Override) []string {
 	warnings := []string{}
-	if len(ignoredBy) > 0 {
-		warnings = append(warnings, "these pods run version 0.4.0 or earlier, so they ignore the setting: "+strings.Join(ignoredBy, ", ")+"; stop or upgrade them")
-	}
 	for i := range inEffect {
 		o := &inEffect[i]
 		sameSetting := set.Limit > 0 && o.Limit > 0 || !set.Rate.IsZero() && !o.Rate.IsZero()

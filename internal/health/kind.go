@@ -171,10 +171,6 @@ const (
 	// runs without the problem.
 	PodClock Kind = "pod-clock"
 
-	// PodOutdated means that a pod is too old for a hold, a cordon or an override. It is always severe.
-	// Its notification is "degraded". It ends when a pod of that name runs without the problem.
-	PodOutdated Kind = "pod-outdated"
-
 	// PodFull means that all workers of a pod are busy. It is never severe.
 	PodFull Kind = "pod-full"
 
@@ -280,7 +276,6 @@ var kinds = []kindInfo{
 	{PodStuck, AreaPods, "%s has stuck handlers", "%s have stuck handlers"},
 	{PodConfig, AreaPods, "%s has an invalid configuration", "%s have an invalid configuration"},
 	{PodClock, AreaPods, "%s has a clock problem", "%s have clock problems"},
-	{PodOutdated, AreaPods, "%s is too old for maintenance", "%s are too old for maintenance"},
 	{PodSuspects, AreaPods, "%s delays work after repeated crashes", "%s delay work after repeated crashes"},
 	{PodFull, AreaPods, "%s is full", "%s are full"},
 	{PodDraining, AreaPods, "%s is draining", "%s are draining"},

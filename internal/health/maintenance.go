@@ -2,9 +2,7 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -16,7 +14,7 @@ func Held(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 	queue, held := cmp.Or(job.Queue, core.DefaultQueue), false
 	for i := range pods {
 		if p := &pods[i]; now.Sub(p.Beat) <= Silence && p.CanRun(job) {
-			exempt := p.Monitors && !slices.Contains(p.HeldStrictly, queue) && job.IsMonitoring()
+			exempt := !slices.Contains(p.HeldStrictly, queue) && job.IsMonitoring()
 			held = slices.Contains(p.Held, queue) && !exempt
 			if !held {
 				return Obstacle{}
@@ -59,7 +57,7 @@ func (x *Judge) timeSince(from time.Time, job *core.Job) time.Duration {
 	return total
 }
 
-// maintenanceProblems reports the holds, and the pods that do not obey them.
+// maintenanceProblems reports the holds.
 func (c *Cluster) maintenanceProblems() (found []Problem) {
 	m := c.Survey.Maintenance
 	if m == nil {
@@ -70,36 +68,5 @@ func (c *Cluster) maintenanceProblems() (found []Problem) {
 		remedy := Advise("end the hold ", withHoldEnd(h.Queue))
 		found = append(found, Problem{Kind: Hold, Subject: "maintenance", Severity: Notice, Since: h.Since, Cause: explain.HoldText(h), Remedy: remedy})
 	}
-	return append(found, outdatedPods(m, c.Pods)...)
-}
-
-// outdatedPods reports the pods that are too old to obey a hold or a cordon, or to keep monitoring
-// during a hold.
-func outdatedPods(m *core.Maintenance, pods []core.Pod) (found []Problem) {
-	for i := range pods {
-		p := &pods[i]
-		version := cmp.Or(p.Version, "unknown")
-		held := slices.ContainsFunc(m.Holds, func(h core.Hold) bool { return slices.ContainsFunc(p.Queues, h.Covers) })
-		if p.Outdated && (held || slices.ContainsFunc(m.Cordons, func(c core.Cordon) bool { return c.Pod == p.Name })) {
-			cause := fmt.Sprintf("pod %s (version %s, queues %s) is too old to obey maintenance and still starts runs", p.Name, version, strings.Join(p.Queues, ","))
-			found = append(found, podProblem(PodOutdated, Severe, p, cause, Advise("stop or upgrade it")))
-		}
-
-		lenient := slices.ContainsFunc(m.Holds, func(h core.Hold) bool { return !h.Strict && slices.ContainsFunc(p.Queues, h.Covers) })
-		if lenient && !p.Outdated && !p.Monitors {
-			cause := fmt.Sprintf("pod %s (version %s) is too old to run notifications and the heartbeat job during a hold", p.Name, version)
-			found = append(found, podProblem(PodOutdated, Severe, p, cause, Advise("upgrade it")))
-		}
-	}
 	return found
-}
-
-// MaintenanceWarnings describes each problem of the kind [PodOutdated] in one sentence.
-func MaintenanceWarnings(m *core.Maintenance, pods []core.Pod) []string {
-	outdated := append(outdatedPods(m, pods), podsIgnoring(m.Overrides, pods)...)
-	warnings := make([]string, len(outdated))
-	for i := range outdated {
-		warnings[i] = outdated[i].Cause + "; " + outdated[i].Remedy.String()
-	}
-	return warnings
 }

@@ -27,7 +27,7 @@ func evidenceOf(kind Kind) evidence {
 		return (*Cluster).backlogShrinks
 	case PodFailing:
 		return onPod((*Cluster).podWorks)
-	case PodConfig, PodClock, PodOutdated, Upgrading:
+	case PodConfig, PodClock, Upgrading:
 		return onPod((*Cluster).podHasReported)
 	case Archive:
 		return onPod((*Cluster).archiveIsTested)

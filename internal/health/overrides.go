@@ -1,10 +1,6 @@
 package health
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
-
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -42,23 +38,12 @@ func explainGroupHold(hold *core.Override) Obstacle {
 	return Obstacle{Kind: ObstacleHold, Cause: explain.OverrideText(hold), Remedy: Advise("release it ", withGroupRelease(hold.Group))}
 }
 
-// overrideProblems reports the groups on hold, and the pods that ignore an override.
+// overrideProblems reports the groups on hold.
 func (c *Cluster) overrideProblems() (found []Problem) {
 	for i := range c.Overrides {
 		if o := &c.Overrides[i]; o.Hold {
 			held := explainGroupHold(o)
 			found = append(found, Problem{Kind: Hold, Subject: "maintenance", Severity: Notice, Since: o.Since, Cause: held.Cause, Remedy: held.Remedy})
-		}
-	}
-	return append(found, podsIgnoring(c.Overrides, c.Pods)...)
-}
-
-func podsIgnoring(overrides []core.Override, pods []core.Pod) (found []Problem) {
-	for i := range pods {
-		p := &pods[i]
-		if slices.ContainsFunc(overrides, func(o core.Override) bool { return p.Ignores(&o) }) {
-			cause := fmt.Sprintf("pod %s (version %s) is too old to obey the overrides of groups and queues", p.Name, cmp.Or(p.Version, "unknown"))
-			found = append(found, podProblem(PodOutdated, Severe, p, cause, Advise("stop or upgrade it")))
 		}
 	}
 	return found

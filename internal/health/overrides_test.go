@@ -11,13 +11,9 @@ import (
 
 func TestOverridesAreReported(t *testing.T) {
 	now, rate := time.Now(), core.Rate{Starts: 1, Per: time.Second}
-	pods := []core.Pod{
-		{Name: "old", Queues: []string{"mail"}, Slots: 1, Beat: now},
-		{Name: "new", Queues: []string{"web"}, Slots: 1, Beat: now, ObeysOverrides: true},
-	}
+	pods := []core.Pod{{Name: "a", Queues: []string{"web"}, Slots: 1, Beat: now}}
 	for override, want := range map[core.Override][]health.Kind{
-		{Group: "acme", Hold: true}: {health.Hold, health.PodOutdated},
-		{Queue: "mail", Rate: rate}: {health.PodOutdated},
+		{Group: "acme", Hold: true}: {health.Hold},
 		{Queue: "web", Rate: rate}:  nil,
 	} {
 		var got []health.Kind

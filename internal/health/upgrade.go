@@ -11,16 +11,13 @@ func Upgrade(u core.Upgrade) []core.Finding {
 	f := core.Finding{Setting: string(Upgrading)}
 	older := strings.Join(u.OlderPods, ", ")
 	switch {
-	case older != "" && (u.Level >= u.Latest || u.Incomplete):
+	case older != "" && u.Level >= u.Latest:
 		f.Severe = true
-		f.Problem = "pods that are too old for the store's level cannot read new tasks, and can run others out of order: " + older
-		f.Remedy = "upgrade or stop these pods, or run belfry upgrade undo"
+		f.Problem = "pods that are too old for the store's level can miss work or run it out of order: " + older
+		f.Remedy = "upgrade or stop these pods"
 	case older != "":
 		f.Problem = "the upgrade cannot be finished while pods run an older version: " + older
 		f.Remedy = "upgrade these pods, and then run belfry upgrade finish"
-	case u.Incomplete:
-		f.Problem = "a change of the store's level is in progress or was interrupted"
-		f.Remedy = "run belfry upgrade finish, or belfry upgrade undo before a downgrade"
 	case u.Level < u.Latest:
 		f.Problem = "no older pod is running, so the upgrade can be finished"
 		f.Remedy = "run belfry upgrade finish"

@@ -43,7 +43,7 @@ const (
 	CordonPod     // cordon or uncordon a pod
 
 	ForgetArchive // remove a published archive location
-	UpgradeStore  // finish or undo an upgrade
+	UpgradeStore  // finish an upgrade
 )
 
 // An effect is what an operation does to the store.

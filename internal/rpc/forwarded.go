@@ -90,7 +90,6 @@ type Forwarded interface { //nolint:interfacebloat // it lists the protocol
 	// Upgrades and maintenance.
 	Upgrade(ctx context.Context) (core.Upgrade, error)
 	FinishUpgrade(ctx context.Context) error
-	UndoUpgrade(ctx context.Context) error
 	Maintenance(ctx context.Context) (core.Maintenance, error)
 	Hold(ctx context.Context, h core.Hold) error
 	EndHold(ctx context.Context, queue string) error

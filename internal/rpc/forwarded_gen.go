@@ -289,11 +289,6 @@ func (c *Client) FinishUpgrade(ctx context.Context) error {
 	return c.call(ctx, "FinishUpgrade", nil)
 }
 
-// UndoUpgrade calls the server's method of the same name.
-func (c *Client) UndoUpgrade(ctx context.Context) error {
-	return c.call(ctx, "UndoUpgrade", nil)
-}
-
 // Maintenance calls the server's method of the same name.
 func (c *Client) Maintenance(ctx context.Context) (core.Maintenance, error) {
 	return get[core.Maintenance](ctx, c, "Maintenance")

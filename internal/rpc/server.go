@@ -45,7 +45,7 @@ func methodsByOperation() map[operation.Operation][]string {
 		operation.OverrideGroup:  {"SetOverride", "ClearOverride"}, // the Scheduler checks the higher role for a queue
 		operation.CordonPod:      {"Cordon", "Uncordon"},
 		operation.ForgetArchive:  {"ForgetArchive"},
-		operation.UpgradeStore:   {"FinishUpgrade", "UndoUpgrade"},
+		operation.UpgradeStore:   {"FinishUpgrade"},
 	}
 }
 

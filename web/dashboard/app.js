@@ -101,7 +101,7 @@ async function banner() {
 	if (!streamed && Date.now() - asked < 3000) return;
 	asked = Date.now();
 	const m = streamed ? data : await api('GET', 'maintenance').catch(() => {});
-	if (m) morph($('banner'), h('div', { id: 'banner', role: 'status' }, m.holds.map(x => h('p', h('a', { href: '#/maintenance' }, `${x.queue ? 'Queue ' + x.queue : 'The fleet'} is on hold`), x.until && ` until ${at(x.until)}`, `: ${x.reason}`)), m.warnings.map(w => h('p', sentence(w)))));
+	if (m) morph($('banner'), h('div', { id: 'banner', role: 'status' }, m.holds.map(x => h('p', h('a', { href: '#/maintenance' }, `${x.queue ? 'Queue ' + x.queue : 'The fleet'} is on hold`), x.until && ` until ${at(x.until)}`, `: ${x.reason}`))));
 }
 
 const showStatus = text => {

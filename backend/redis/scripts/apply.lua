@@ -58,8 +58,8 @@ local nows = #t[2] == 6 and t[1] .. t[2] or format('%.0f', now) -- formatting a 
 -- base is the commit number that the data had before this server process first wrote to it. A client
 -- that got its commit number from another server is checked against base, because new commits
 -- could otherwise hide the lost ones.
-local e = call('HMGET', KEYS[1], 'epoch', 'n', 'run', 'base', 'by', 'format', 'gathered')
-local gathered = e[7] and e[7] == e[2] -- the striped indexes have no group entries
+local e = call('HMGET', KEYS[1], 'epoch', 'n', 'run', 'base', 'by', 'gathered')
+local gathered = e[6] and e[6] == e[2] -- the striped indexes have no group entries
 local epoch, n = e[1], tonumber(e[2] or '0')
 local base = e[3] == A[9] and tonumber(e[4]) or n
 if A[1] ~= '' then
@@ -95,7 +95,7 @@ end
 
 -- Compare each record with its expected header: version, due time, stripe and queue.
 local sections, any = A[5] + 0, false
-local listed = e[5] ~= e[2] -- the last writer was version 0.1.0, which adds sessions without updating 'list'
+local listed = e[5] ~= e[2] -- the last commit was not this script's, so 'list' may be outdated
 local floors = {} -- by state hash, for the shards in which a record is created or deleted
 do
   local p, op, names, seen = 12, 0, {''}, {}
@@ -163,7 +163,7 @@ end
 local function commit(s, first, last, p)
   local enters, leaves = A[p - 2] + 0, A[p - 1] + 0
   local state, index, staleIndex = KEYS[2 + s], KEYS[enters], KEYS[leaves]
-  if enters < 0 then index = e[6] == '2' and KEYS[#KEYS] or KEYS[-enters] end
+  if enters < 0 then index = KEYS[#KEYS] end
   if leaves < 0 then staleIndex = KEYS[#KEYS] end
   local base, floor = sub(state, 1, -6), floors[state]
   local floorNow = floor

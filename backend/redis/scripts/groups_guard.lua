@@ -2,9 +2,9 @@
 -- known to have no group entries.
 --
 -- KEYS  1 group index, 2 epoch hash
--- Reply the format as a number if the call was ended, or else the reply of the script that follows
+-- Reply 0 if the call was ended, or else the reply of the script that follows
 
-local e = redis.call('HMGET', KEYS[2], 'format', 'n', 'gathered')
-if not e[3] or e[3] ~= e[2] then return tonumber(e[1] or '1') end
+local e = redis.call('HMGET', KEYS[2], 'n', 'gathered')
+if not e[2] or e[2] ~= e[1] then return 0 end
 local KEYS = {KEYS[1]}
 

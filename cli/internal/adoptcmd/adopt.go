@@ -112,7 +112,7 @@ func awaitRollback(ctx context.Context, store core.RollbackReporter, timeout tim
 		}
 		select {
 		case <-expired:
-			return "", errors.New("no pod reports that the store was rolled back, so nothing was changed; add --force if the pods are stopped or are too old to support \"belfry adopt\"")
+			return "", errors.New("no pod reports that the store was rolled back, so nothing was changed; add --force if the pods are stopped")
 		case <-tick.C:
 		}
 	}

@@ -187,21 +187,3 @@ func (s watchedStore) SampleDue(ctx context.Context, q core.DueQuery) ([]core.Re
 	}
 	return watched(ctx, q, sampler.SampleDue)
 }
-
-// SetLevel implements [core.Upgrader].
-func (s watchedStore) SetLevel(ctx context.Context, level int) (bool, error) {
-	upgrader, ok := s.Store.(core.Upgrader)
-	if !ok {
-		return true, nil
-	}
-	return watched(ctx, level, upgrader.SetLevel)
-}
-
-// HasLevel implements [core.Upgrader].
-func (s watchedStore) HasLevel(ctx context.Context, level int) (bool, error) {
-	upgrader, ok := s.Store.(core.Upgrader)
-	if !ok {
-		return true, nil
-	}
-	return watched(ctx, level, upgrader.HasLevel)
-}

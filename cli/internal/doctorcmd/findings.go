@@ -52,8 +52,6 @@ func (d *diagnosis) findingOf(g *health.Group) finding {
 		f.Jobs = g.Subjects
 	case area == health.AreaTasks:
 		f.About, f.Problem = "tasks", describeTasks(g, d.Time)
-	case g.Kind == health.PodOutdated:
-		f.About = "maintenance"
 	case area == health.AreaPods:
 		f.About = "pod " + g.Pod.Name + " (" + g.Pod.Session + ")"
 	}

@@ -15,7 +15,7 @@ func setCommand(env *cmdutil.Env) *cli.Command {
 		ArgsUsage: "NAME",
 		Description: `The settings replace those of the group's tasks and jobs. Running attempts continue, and the settings
 that you omit stay as they are. The command warns if a new limit or rate allows more than the one that
-it replaces, or if pods are too old to obey.
+it replaces.
 
   belfry groups set acme --limit 2 --rate 100/1m --reason "campaign"
   belfry groups set acme --hold --until +30m`,

@@ -30,8 +30,8 @@ func changeFlags(flags ...cli.Flag) []cli.Flag {
 	return cmdutil.JoinFlags(flags, cmdutil.GlobalFlags(), []cli.Flag{cmdutil.ActorFlag()})
 }
 
-const drainHelp = `--drain waits until the runs in progress have ended. The exit code is 1 if a pod is too old to obey
-or stops responding, or if runs are still in progress when --for has elapsed.`
+const drainHelp = `--drain waits until the runs in progress have ended. The exit code is 1 if a pod stops responding,
+or if runs are still in progress when --for has elapsed.`
 
 func drainFlags(reason string) []cli.Flag {
 	return []cli.Flag{

@@ -17,7 +17,6 @@ import (
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/holdscope"
 	"github.com/belfry-io/belfry/internal/explain"
-	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A target is the set of pods to which a new hold or cordon applies.
@@ -30,13 +29,10 @@ type target struct {
 
 // busy reports whether the pod has a run to which the change applies.
 func (t *target) busy(p *core.Pod) bool {
-	switch {
-	case t.Queues != nil && !slices.Contains(t.Queues, ""):
+	if t.Queues != nil && !slices.Contains(t.Queues, "") {
 		return slices.ContainsFunc(p.Finishing, t.Holds)
-	case p.Monitors: // Running includes the heartbeat job, and omits the notifier and its deliveries
-		return len(p.Finishing) > 0
 	}
-	return p.Running > 0
+	return len(p.Finishing) > 0 // Running includes the heartbeat job, and omits the notifier and its deliveries
 }
 
 // change makes a change, waits for the pods of t if that is not nil, and prints the new state.
@@ -83,24 +79,22 @@ const confirmTimeout = 20 * time.Second
 // change appears only in its next heartbeat.
 const settleTime = 1500 * time.Millisecond
 
-// classify names the pods that the command must wait for, those that are too old, and those that have
-// disappeared without finishing their runs.
-func (t *target) classify(pods []core.Pod, drain bool) (waiting, outdated, gone []string) {
+// classify names the pods that the command must wait for, and those that have disappeared without
+// finishing their runs.
+func (t *target) classify(pods []core.Pod, drain bool) (waiting, gone []string) {
 	before := t.unsure
 	t.unsure = map[string]string{}
 	for i := range pods {
 		p := &pods[i]
 		delete(before, p.Session)
 		held := p.Held
-		if t.strict && p.Monitors { // the pod may still obey an earlier hold that was not strict
+		if t.strict { // the pod may still obey an earlier hold that was not strict
 			held = p.HeldStrictly
 		}
 		applies, confirmed := t.Check(holdscope.Pod{Name: p.Name, Queues: p.Queues, Held: held, Cordoned: p.Cordoned})
 		switch {
 		case !applies:
 			continue
-		case p.Outdated:
-			outdated = append(outdated, p.Name)
 		case !confirmed:
 			waiting = append(waiting, p.Name+" (has not confirmed)")
 		case drain && t.busy(p):
@@ -110,7 +104,7 @@ func (t *target) classify(pods []core.Pod, drain bool) (waiting, outdated, gone 
 			t.unsure[p.Session] = p.Name
 		}
 	}
-	return waiting, outdated, slices.Sorted(maps.Values(before))
+	return waiting, slices.Sorted(maps.Values(before))
 }
 
 // await waits until the pods obey the change and, with --drain, until their runs have ended.
@@ -125,13 +119,11 @@ func (t *target) await(ctx context.Context, env *cmdutil.Env, c *cli.Context, s 
 		if err != nil {
 			return err
 		}
-		waiting, outdated, gone := t.classify(pods, drain)
+		waiting, gone := t.classify(pods, drain)
 		if len(waiting) > 0 {
 			lastBusy = time.Now()
 		}
 		switch text := output.Abbreviate(waiting); {
-		case drain && len(outdated) > 0:
-			return fmt.Errorf("these pods are too old to obey and still start runs: %s; stop or upgrade them", output.Abbreviate(outdated))
 		case drain && len(gone) > 0:
 			return fmt.Errorf("these pods have stopped responding, and their programs may still be running: %s; check their machines", output.Abbreviate(gone))
 		case len(waiting) == 0:
@@ -160,7 +152,7 @@ func printStatus(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client
 		core.Maintenance
 
 		Warnings []string `json:"warnings"`
-	}{m, health.MaintenanceWarnings(&m, pods)}
+	}{m, []string{}}
 	for _, h := range m.Holds {
 		if h.Queue != "" && !slices.ContainsFunc(pods, func(p core.Pod) bool { return slices.Contains(p.Queues, h.Queue) }) {
 			status.Warnings = append(status.Warnings, "no pod serves the queue "+h.Queue+"; check the name with belfry pods")

@@ -13,13 +13,13 @@ import (
 func TestDrainNoticesLostPods(t *testing.T) {
 	t.Parallel()
 	queues, x := []string{"q"}, &target{Queues: []string{""}}
-	waiting, _, _ := x.classify([]core.Pod{
-		{Name: "busy", Session: "1", Queues: queues, Held: queues, Running: 1},
+	waiting, _ := x.classify([]core.Pod{
+		{Name: "busy", Session: "1", Queues: queues, Held: queues, Finishing: queues},
 		{Name: "stalled", Session: "2", Queues: queues},
 		{Name: "idle", Session: "3", Queues: queues, Held: queues},
-		{Name: "stopping", Session: "4", Queues: queues, Held: queues, Running: 1, Draining: true},
+		{Name: "stopping", Session: "4", Queues: queues, Held: queues, Finishing: queues, Draining: true},
 	}, true)
-	if _, _, gone := x.classify(nil, true); len(waiting) != 3 || !slices.Equal(gone, []string{"busy", "stalled"}) {
+	if _, gone := x.classify(nil, true); len(waiting) != 3 || !slices.Equal(gone, []string{"busy", "stalled"}) {
 		t.Errorf("waiting for %v, and then lost %v", waiting, gone)
 	}
 }
@@ -28,12 +28,12 @@ func TestDrainWaitsForTheRunsThatAreHeldBack(t *testing.T) {
 	t.Parallel()
 	queues := []string{"q"}
 	pods := []core.Pod{
-		{Name: "heartbeat", Session: "1", Queues: queues, Held: queues, Cordoned: true, Monitors: true, Running: 1},
-		{Name: "delivery", Session: "2", Queues: queues, Held: queues, Cordoned: true, Monitors: true, Finishing: queues},
+		{Name: "heartbeat", Session: "1", Queues: queues, Held: queues, Cordoned: true, Running: 1},
+		{Name: "delivery", Session: "2", Queues: queues, Held: queues, Cordoned: true, Finishing: queues},
 	}
 	for _, scope := range []holdscope.Scope{{Queues: []string{""}}, {Queues: queues}, {Pods: []string{"heartbeat", "delivery"}}} {
 		x := &target{Scope: scope}
-		waiting, _, _ := x.classify(pods, true)
+		waiting, _ := x.classify(pods, true)
 		if !slices.Equal(waiting, []string{"delivery (has runs in progress)"}) {
 			t.Errorf("%+v: waiting for %v", scope, waiting)
 		}

@@ -46,15 +46,14 @@ func Set(env *cmdutil.Env, c *cli.Context, o *core.Override) (err error) {
 		reading, cancel := cmdutil.PollContext(ctx, c) // a slow read must not prevent the override
 		defer cancel()
 		raised := explain.RaiseWarnings(reading, s, o)
-		ignoredBy, err := s.SetOverride(ctx, *o)
-		if err != nil {
+		if _, err := s.SetOverride(ctx, *o); err != nil {
 			return cmdutil.WithFlagNames(c, err)
 		}
 		r, err := readResult(ctx, s, o.Group, o.Queue)
 		if err != nil {
 			return err
 		}
-		r.Warnings = append(explain.OverrideWarnings(o, ignoredBy, r.Overrides), raised...)
+		r.Warnings = append(explain.OverrideWarnings(o, r.Overrides), raised...)
 		if warning := checkName(ctx, s, o); warning != "" && len(raised) == 0 { // an old value shows that the name is right
 			r.Warnings = append(r.Warnings, warning)
 		}

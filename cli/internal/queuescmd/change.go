@@ -14,7 +14,7 @@ func setCommand(env *cmdutil.Env) *cli.Command {
 		Usage:     "limit the rate at which a queue's tasks start",
 		ArgsUsage: "NAME",
 		Description: `The queue's groups take turns within the rate, and their own limits still apply. The command warns if
-the new rate allows more than the one that it replaces, or if pods are too old to obey.
+the new rate allows more than the one that it replaces.
 
   belfry queues set mail --rate 50/1s --reason "the provider's quota"`,
 		Flags: override.SetFlags(),

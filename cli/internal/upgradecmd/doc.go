@@ -1,2 +1,2 @@
-// Package upgradecmd implements "belfry upgrade", which shows and changes the store's level.
+// Package upgradecmd implements "belfry upgrade", which shows and raises the store's level.
 package upgradecmd

@@ -18,8 +18,8 @@ func New(env *cmdutil.Env) *cli.Command {
 	return &cli.Command{
 		Name:  "upgrade",
 		Usage: "switch the store to the newest formats after a rolling upgrade",
-		Description: `The store's level decides which formats are written. An existing store keeps its level until you
-finish the upgrade, so that older pods can work beside new ones.`,
+		Description: `The store's level is the version of its format. An existing store keeps its level until you finish
+the upgrade, so that older pods can work beside new ones.`,
 		Subcommands: []*cli.Command{{
 			Name:        "status",
 			Usage:       "show the store's level and the pods that are too old for the latest level",
@@ -29,22 +29,12 @@ finish the upgrade, so that older pods can work beside new ones.`,
 		}, {
 			Name:  "finish",
 			Usage: "raise the store to the latest level",
-			Description: `Pods and clients keep working meanwhile. If the command is interrupted, run it again. While an older
-pod has a session, it changes nothing and exits 1.
+			Description: `Pods and clients keep working meanwhile. While a pod that is too old for that level has a session, the
+command changes nothing and exits 1.
 
   belfry upgrade finish`,
 			Flags:  append(cmdutil.GlobalFlags(), cmdutil.ActorFlag()),
 			Action: action(env, client.Client.FinishUpgrade),
-		}, {
-			Name:  "undo",
-			Usage: "return the store to level 1, for pods of version 0.4.0 and earlier",
-			Description: `Run this before you start an older pod. Tasks take more space at level 1, so the command first checks
-that the store has room. It names the jobs that older pods will not run. If it is interrupted, run it
-again.
-
-  belfry upgrade undo`,
-			Flags:  append(cmdutil.GlobalFlags(), cmdutil.ActorFlag()),
-			Action: action(env, func(s client.Client, ctx context.Context) error { return undo(ctx, s, env.Stderr) }),
 		}},
 	}
 }

@@ -83,7 +83,6 @@ func (c *Controller) SetView(view *fleet.View, self string) {
 	c.view = view
 	c.self = self
 	c.stuck.elsewhere = stuckElsewhere(view, self)
-	c.suspects.olderPods = !view.AllEject()
 	c.advanceAt = 0
 }
 

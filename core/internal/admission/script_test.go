@@ -138,12 +138,11 @@ func newPeer(t *testing.T, d *datadriven.TestData, name string) *fleet.Peer {
 		Stuck: newStuck(argument[[]string](t, d, "stuck"), argument[string](t, d, "group")),
 	}}
 	peer.ID = name
-	peer.Status.SetCurrentGeneration()
 	if d.HasArg("busy") {
 		peer.Status.Flows = map[string]fleet.Flow{queue: {Started: 1}}
 	}
 	if d.HasArg("failing") {
-		peer.Status.SetFailures([]fleet.Failure{{Queue: queue, Handler: handler}})
+		peer.Status.Failures = []fleet.Failure{{Queue: queue, Handler: handler}}
 	}
 	return peer
 }

@@ -25,8 +25,6 @@ const waitingMemory = 5 * time.Second
 
 // suspects counts the pod's runs that were present at repeated crashes.
 type suspects struct {
-	olderPods bool // the fleet has pods that end a run at its fourth crash
-
 	claimed      int
 	lastAttempts int
 	large, small int // the runs on probation in each batch
@@ -44,11 +42,11 @@ const (
 	lastAttempt
 )
 
-func (s *suspects) batchOf(run *step.Run) batch {
+func batchOf(run *step.Run) batch {
 	switch {
 	case !run.Suspect():
 		return noBatch
-	case run.LastChance(), s.olderPods:
+	case run.LastChance():
 		return lastAttempt
 	case run.Takeovers == step.SuspectTakeovers:
 		return largeBatch
@@ -64,7 +62,7 @@ func (w *Workers) batchSizes() (large, small int) {
 
 // add counts a claimed run of the given age.
 func (s *suspects) add(run *step.Run, age time.Duration) {
-	switch s.batchOf(run) {
+	switch batchOf(run) {
 	case noBatch:
 		return
 	case largeBatch:
@@ -84,7 +82,7 @@ func (s *suspects) add(run *step.Run, age time.Duration) {
 // SetSuspects replaces the claimed runs that the Controller has counted. Runs that are not suspects are
 // ignored.
 func (c *Controller) SetSuspects(claimed iter.Seq[*step.Run], now clock.Reading) {
-	c.suspects = suspects{olderPods: c.suspects.olderPods, waiting: c.suspects.waiting}
+	c.suspects = suspects{waiting: c.suspects.waiting}
 	for run := range claimed {
 		c.suspects.add(run, (now.Store - run.At).Duration())
 	}
@@ -93,7 +91,7 @@ func (c *Controller) SetSuspects(claimed iter.Seq[*step.Run], now clock.Reading)
 func (c *Controller) admitsSuspect(a *Attempt) bool {
 	s := &c.suspects
 	large, small := c.workers.batchSizes()
-	switch batch := s.batchOf(a.Run); {
+	switch batch := batchOf(a.Run); {
 	case s.lastAttempts > 0:
 		return false
 	case batch == largeBatch:
@@ -110,7 +108,7 @@ func (c *Controller) admitsSuspect(a *Attempt) bool {
 // applies to the rerun of a task that one more crash would end. Its retries and snoozes are exempt,
 // because they can repeat without end.
 func (c *Controller) NeedsIsolation(spec *jobdef.Spec, run *step.Run) bool {
-	if c.suspects.batchOf(run) != lastAttempt || !spec.WaitsInLane() {
+	if batchOf(run) != lastAttempt || !spec.WaitsInLane() {
 		return false
 	}
 	past := run.PastAttempts

@@ -17,7 +17,7 @@ const BucketLength = clock.Second
 
 // Version identifies the algorithm that assigns due entries to pods. Pods that use
 // different algorithms are still safe, but they compete for the same entries.
-const Version = stickyAssignmentVersion
+const Version = 2
 
 // SweepInterval is how often each pod scans the due index for overdue entries (R14).
 const SweepInterval = 300 * time.Millisecond
@@ -52,13 +52,12 @@ type Assignee struct {
 	hash        uint64
 	Bypassed    bool         // the pod is full or suspected dead; it is skipped but stays ranked, so that other pods keep their stripes
 	ClaimsUntil clock.Micros // when the draining pod stops claiming; 0 if it is not draining
-	version     int          // the pod's Version
 	sticky      StickyPeriod
 }
 
 // NewAssignee returns the assignee for a session.
-func NewAssignee(session string, version int, sticky StickyPeriod) Assignee {
-	return Assignee{Session: session, hash: keyspace.Hash(session), version: version, sticky: sticky}
+func NewAssignee(session string, sticky StickyPeriod) Assignee {
+	return Assignee{Session: session, hash: keyspace.Hash(session), sticky: sticky}
 }
 
 // leavesBy reports whether the pod stops claiming before the bucket ends. In that case all its

@@ -37,7 +37,7 @@ func TestStickyPeriodIsExtended(t *testing.T) {
 func somePods(n int) []Assignee {
 	pods := make([]Assignee, n)
 	for i := range pods {
-		pods[i] = NewAssignee(fmt.Sprintf("session-%d", i), stickyAssignmentVersion, StickyPeriod{})
+		pods[i] = NewAssignee(fmt.Sprintf("session-%d", i), StickyPeriod{})
 	}
 	return pods
 }

@@ -11,11 +11,10 @@ import (
 // would fall further behind and end up with most of the work.
 
 const (
-	stickyAssignmentVersion = 2                  // first Version that supports sticky assignment
-	stickyTerm              = 60                 // number of buckets for which a stripe keeps its pod; terms are staggered by stripe
-	stickyDelay             = 4 * clock.Second   // time for a request to reach all pods before it takes effect
-	stickyDuration          = 2 * clock.Minute   // how far into the future a request extends
-	stickyRenewBefore       = stickyDuration / 2 // a request is extended when less than this remains
+	stickyTerm        = 60                 // number of buckets for which a stripe keeps its pod; terms are staggered by stripe
+	stickyDelay       = 4 * clock.Second   // time for a request to reach all pods before it takes effect
+	stickyDuration    = 2 * clock.Minute   // how far into the future a request extends
+	stickyRenewBefore = stickyDuration / 2 // a request is extended when less than this remains
 )
 
 // A StickyPeriod is the time range for which a pod requests sticky assignment.
@@ -41,15 +40,12 @@ func (p StickyPeriod) Next(bucket int64) StickyPeriod {
 	return p
 }
 
-// isSticky reports whether a bucket uses sticky assignment. At least one pod must request it, and
-// all pods must support it, because older pods would compute a different assignment.
+// isSticky reports whether a bucket uses sticky assignment, which any one pod can request.
 func isSticky(bucket int64, pods []Assignee) bool {
-	requested := false
 	for i := range pods {
-		if pods[i].version < stickyAssignmentVersion {
-			return false
+		if pods[i].sticky.covers(bucket) {
+			return true
 		}
-		requested = requested || pods[i].sticky.covers(bucket)
 	}
-	return requested
+	return false
 }

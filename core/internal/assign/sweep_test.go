@@ -16,7 +16,7 @@ func TestSweepStripesCoverWhatAPodMayTake(t *testing.T) {
 	for range 200 {
 		pods := make([]Assignee, 1+r.IntN(100))
 		for i := range pods {
-			pods[i] = NewAssignee(strconv.Itoa(i), Version, StickyPeriod{})
+			pods[i] = NewAssignee(strconv.Itoa(i), StickyPeriod{})
 			pods[i].Bypassed = r.IntN(5) == 0
 		}
 		a := NewAssigner(stripes)

@@ -149,13 +149,3 @@ func (d *Dispatcher) Activity() Activity { return d.activity }
 
 // Tracks reports whether the pod knows of parked jobs in a lane.
 func (d *Dispatcher) Tracks(id lane.ID) bool { return d.lanes[laneKey{id: id}] != nil }
-
-// OrderedLanes returns the lanes in which the pod has seen ordered tasks.
-func (d *Dispatcher) OrderedLanes() (ids []lane.ID) {
-	for _, l := range d.lanes {
-		if l.ordered {
-			ids = append(ids, l.id)
-		}
-	}
-	return ids
-}

@@ -60,12 +60,12 @@ func TestTurns(t *testing.T) {
 }
 
 func TestOnePod(t *testing.T) {
-	rule := OnePod(func(i *fleet.Info) bool { return i.ArchivesAudit }, func(i *fleet.Info) bool { return i.Migrates })
-	old, current, archiving := fleet.Info{}, fleet.Info{Migrates: true}, fleet.Info{Migrates: true, ArchivesAudit: true}
+	rule := OnePod(func(i *fleet.Info) bool { return i.ArchivesAudit }, func(i *fleet.Info) bool { return !i.Draining })
+	draining, plain, archiving := fleet.Info{Draining: true}, fleet.Info{}, fleet.Info{ArchivesAudit: true}
 	for want, pods := range map[string][]fleet.Info{
-		"":  {old, old},
-		"1": {old, current, current},
-		"2": {old, current, archiving, archiving},
+		"":  {draining, draining},
+		"1": {draining, plain, plain},
+		"2": {draining, plain, archiving, archiving},
 	} {
 		view := &fleet.View{}
 		for i, info := range pods {

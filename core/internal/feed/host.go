@@ -54,8 +54,8 @@ func (h host) Send(offers []dispatch.Offer) {
 	ops := make([]storetype.Op, 0, len(offers))
 	for i := range offers {
 		if key := offers[i].Encode(); len(key) <= storetype.MaxKey {
-			ops = append(ops, storetype.Op{Old: storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, len(config.Stripes))}, Delete: true, Announce: true})
-			config.Client.SetTopic(&ops[len(ops)-1], offers[i].Topic)
+			missing := storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, len(config.Stripes))}
+			ops = append(ops, storetype.Op{Old: missing, Delete: true, Announce: true, Topic: offers[i].Topic})
 		}
 	}
 	config.Loop.Go(func(ctx context.Context) {

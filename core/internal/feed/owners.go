@@ -72,14 +72,14 @@ func (o *owners) computeShare(queue, handler string) *dispatch.Share {
 		share.Helps[taker] = lane.HelpedBy(taker, 1+len(share.Takers))
 	}
 
-	pods := []assign.Assignee{assign.NewAssignee(o.self, assign.Version, assign.StickyPeriod{})}
+	pods := []assign.Assignee{assign.NewAssignee(o.self, assign.StickyPeriod{})}
 	for _, peer := range o.view.Eligible {
 		if peer.ID == o.self || !slices.Contains(peer.Status.Queues, queue) || !peer.Status.ListsHandler(handler) {
 			continue
 		}
 		share.RunsElsewhere = true
-		if o.canOwn(&peer.Status) && !slices.Contains(ejected, peer.ID) {
-			pod := assign.NewAssignee(peer.ID, assign.Version, assign.StickyPeriod{})
+		if !slices.Contains(ejected, peer.ID) {
+			pod := assign.NewAssignee(peer.ID, assign.StickyPeriod{})
 			pod.Bypassed = o.view.Suspected(peer.ID) || slices.Contains(o.silent, peer.ID)
 			pods = append(pods, pod)
 		}
@@ -97,9 +97,6 @@ func (o *owners) computeShare(queue, handler string) *dispatch.Share {
 func (o *owners) roles() (roles []string) {
 	for _, peer := range o.view.Eligible {
 		role := peer.ID
-		if !o.canOwn(&peer.Status) {
-			role += " older"
-		}
 		if o.view.Suspected(peer.ID) || slices.Contains(o.silent, peer.ID) {
 			role += " bypassed"
 		}
@@ -110,11 +107,6 @@ func (o *owners) roles() (roles []string) {
 	}
 	slices.Sort(roles)
 	return append(roles, o.self, strconv.FormatBool(o.view.Large()))
-}
-
-// canOwn reports whether a peer's version can read all lanes at the store's level.
-func (o *owners) canOwn(peer *fleet.Info) bool {
-	return peer.Generation() >= fleet.Version5 || peer.Generation() == fleet.Version4 && !o.config.Client.Upgraded()
 }
 
 // topics returns the topics of the tasks that the pod owns or helps with. Handlers that the same
@@ -183,8 +175,8 @@ func (f *Feed) SetView(view *fleet.View, self string) {
 	}
 }
 
-// A pod is silent if it needs help, but its offers do not arrive: it has an older version or cannot
-// read its lanes, or notifications are lost. An idle pod then serves that pod's share too (R52).
+// A pod is silent if it needs help, but its offers do not arrive: it cannot read its lanes, or
+// notifications are lost. An idle pod then serves that pod's share too (R52).
 
 const (
 	maxOfferDelay = clock.Second     // an offer that has not arrived by then is lost
@@ -211,8 +203,7 @@ func (s *silentPods) update(view *fleet.View, self string, idle bool, now clock.
 		}
 		heardAt[peer.ID] = heard
 
-		status := &peer.Status
-		silent := status.NeededHelp > heard+maxOfferDelay || status.Generation() < fleet.Version5 && status.Busy()
+		silent := peer.Status.NeededHelp > heard+maxOfferDelay
 		switch {
 		case !silent || peer.ID == self:
 		case idle:

@@ -7,7 +7,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
@@ -64,9 +63,7 @@ func (r *reader) expireFinished(ctx context.Context) time.Duration {
 func (f *Finder) expiryShare(now clock.Micros) []int {
 	var pods []assign.Assignee
 	for _, peer := range f.view.Load().All {
-		if peer.Status.Generation() >= fleet.Version4 {
-			pods = append(pods, assign.NewAssignee(peer.ID, assign.Version, assign.StickyPeriod{}))
-		}
+		pods = append(pods, assign.NewAssignee(peer.ID, assign.StickyPeriod{}))
 	}
 	// The shares change every ten seconds, so that other pods take over from a stalled one.
 	assignment := assign.New(assign.Key{Bucket: assign.BucketOf(now) / 10, IgnoreSticky: true}, len(f.Stripes), pods)

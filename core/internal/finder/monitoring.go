@@ -19,7 +19,7 @@ const monitoringPoll = time.Second
 
 // findMonitoringJobs finds the due monitoring jobs during a hold, until ctx ends. The due index of a
 // held queue is not read, because it fills up with jobs that must wait, so these jobs are listed by
-// key. Every pod lists them, because the assigned pod may be too old to run them.
+// key.
 func (r *reader) findMonitoringJobs(ctx context.Context) {
 	for ctx.Err() == nil {
 		pages := 0

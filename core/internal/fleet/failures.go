@@ -16,31 +16,16 @@ type Failure struct {
 	Trial   bool         `json:"trial,omitempty"` // the ejected pod owns its share until it has claimed one attempt
 }
 
-// SetFailures sets Failures, and the list that older pods read.
-func (p *Info) SetFailures(failures []Failure) {
-	p.Failures = failures
-	p.Failing = nil
-	for _, failure := range failures {
-		if !slices.Contains(p.Failing, failure.Handler) {
-			p.Failing = append(p.Failing, failure.Handler)
-		}
-	}
-}
-
 // dropFailures shortens a heartbeat. The pod then counts as failing in everything, because pods that
 // took each other for healthy could all be ejected.
 func (p *Info) dropFailures() {
 	if len(p.Failures) > 0 {
 		p.Failures = []Failure{{}}
 	}
-	p.Failing = nil
 }
 
 // Fails reports whether the latest attempts with a queue and a qualified handler have all failed on the pod.
 func (p *Info) Fails(queue, handler string) bool {
-	if p.Generation() < Version6 {
-		return slices.Contains(p.Failing, handler)
-	}
 	return slices.ContainsFunc(p.Failures, func(f Failure) bool { return f.Queue == queue && f.Handler == handler || f == Failure{} })
 }
 
@@ -51,13 +36,8 @@ func (p *Info) leavesShare(queue, handler string) bool {
 	})
 }
 
-// AllEject reports whether all pods follow R47 and R49, which those of version 0.5.0 and earlier do not.
-func (v *View) AllEject() bool {
-	return v == nil || !slices.ContainsFunc(v.All, func(peer *Peer) bool { return peer.Status.Generation() < Version6 })
-}
-
 // Ejected returns the sessions that count as lacking a handler in a queue, because it fails there. It
-// returns none if no other pod could take their share, or if an older pod would not take its part.
+// returns none if no other pod could take their share.
 func (v *View) Ejected(queue, handler string) (sessions []string) {
 	remaining := false
 	for peer := range v.Takers(queue, handler) {
@@ -67,7 +47,7 @@ func (v *View) Ejected(queue, handler string) (sessions []string) {
 			remaining = true
 		}
 	}
-	if len(sessions) == 0 || !remaining || !v.AllEject() {
+	if len(sessions) == 0 || !remaining {
 		return nil
 	}
 	return sessions

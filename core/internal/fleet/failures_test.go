@@ -10,10 +10,9 @@ func TestEjectedPodsLeaveTheirShareOnlyIfOthersTakeIt(t *testing.T) {
 	t.Parallel()
 	pod := func(id string, failure Failure) *Peer {
 		peer := &Peer{Status: Info{Queues: []string{"q"}, Handlers: []string{"h"}}}
-		peer.Status.SetCurrentGeneration()
 		peer.ID = id
 		failure.Queue, failure.Handler = "q", "h"
-		peer.Status.SetFailures([]Failure{failure})
+		peer.Status.Failures = []Failure{failure}
 		return peer
 	}
 	ejected := pod("ejected", Failure{Ejected: 1})
@@ -42,9 +41,7 @@ func TestPodWhoseFailuresDoNotFitIntoAHeartbeatIsNotHealthy(t *testing.T) {
 	for i := range 2000 {
 		failures = append(failures, Failure{Queue: "q", Handler: fmt.Sprint("handler-", i), Ejected: 1})
 	}
-	var info Info
-	info.SetCurrentGeneration()
-	info.SetFailures(failures)
+	info := Info{Failures: failures}
 	data, err := encodeInfo(&info)
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,8 @@ import (
 // Info is the information that a pod publishes about itself with each heartbeat. The JSON names
 // are part of the stored format.
 type Info struct {
+	baselineFlags
+
 	Started           clock.Micros        `json:"at"`          // start time, by the store's clock
 	Version           string              `json:"v,omitempty"` // core.Options.Version
 	Queues            []string            `json:"q"`
@@ -34,34 +36,29 @@ type Info struct {
 	Skew              clock.Micros        `json:"skew,omitempty"`  // the pod's wall clock minus the store's clock
 	ReadLead          clock.Micros        `json:"ahead,omitempty"` // how far ahead the pod wants to read a due-index bucket
 	Format            int                 `json:"f"`               // highest state format that the pod can read
+	StoreFormat       int                 `json:"sf,omitempty"`    // its meta.LatestFormat; see Supports
 	AssignmentVersion int                 `json:"d"`               // version of the assignment algorithm that the pod uses
 	Draining          bool                `json:"leave,omitempty"`
-	ClaimsUntil       clock.Micros        `json:"until,omitempty"` // when a draining pod stops claiming; version 0.1.0 ignores this and takes over at once
+	ClaimsUntil       clock.Micros        `json:"until,omitempty"` // when a draining pod stops claiming
 	Full              bool                `json:"full,omitempty"`
 	ClockOff          bool                `json:"off,omitempty"`    // not claiming: the store has no clock, and the pod's clock is wrong or unchecked
-	Migrates          bool                `json:"mv,omitempty"`     // read it through Generation
-	Lanes             bool                `json:"lanes,omitempty"`  // read it through Generation
 	Backlog           bool                `json:"behind,omitempty"` // the pod has tasks that it cannot start
 	Held              []string            `json:"held,omitempty"`
 	HeldStrictly      []string            `json:"strict,omitempty"`
-	Monitors          bool                `json:"mon,omitempty"` // read it through Generation
 	Finishing         []string            `json:"fin,omitempty"`
 	Cordoned          bool                `json:"cordon,omitempty"`
-	Overrides         *uint64             `json:"ov,omitempty"` // version of the overrides that the pod obeys (R54); nil if it ignores them
+	Overrides         uint64              `json:"ov"`           // version of the overrides that the pod obeys (R54)
 	ArchivesAudit     bool                `json:"aa,omitempty"` // see core.Scheduler.ArchiveAudit
 	Problems          []string            `json:"pr,omitempty"` // see core.Scheduler.ReportProblems
 	Archive           *Archive            `json:"arch,omitempty"`
-	ArchiveFormat     int                 `json:"af,omitempty"`  // highest format of archives that the pod reads
+	ArchiveFormat     int                 `json:"af,omitempty"`  // highest format of archives that the pod reads; 0.6.0 packs no logs beside a pod without it
 	Former            []string            `json:"was,omitempty"` // the latest sessions that this process has lost
 	Sticky            assign.StickyPeriod `json:"sticky,omitzero"`
 	Sets              map[string]string   `json:"sets,omitempty"` // hash of the pod's declaration by hash of the set's name; see core.Scheduler.Sync
 	Flows             map[string]Flow     `json:"flow,omitempty"` // by queue
-	Failing           []string            `json:"fail,omitempty"` // the handlers of Failures, for pods of version 0.5.0
 	Failures          []Failure           `json:"fails,omitempty"`
-	Ejects            bool                `json:"ej,omitempty"` // read it through Generation
 	Stuck             Stuck               `json:"stuck,omitzero"`
 	Isolating         bool                `json:"alone,omitempty"` // the pod starts no tasks because of a last attempt (R49)
-	TakesOffers       bool                `json:"takes,omitempty"` // read it through Generation
 	NeededHelp        clock.Micros        `json:"help,omitempty"`  // when a pod with waiting tasks last sent an offer or failed to read them
 
 	// The following fields are only for health checks.

@@ -16,7 +16,7 @@ func goldenPod() (Info, string) {
 		Running: 3, Free: 253, Clock: 1767225600000001, Format: 1, AssignmentVersion: 1, Draining: true, Full: true,
 	}
 	return p, `{"at":1767225600000000,"v":"v1","q":["default"],"h":["mail","sum"],"n":256,"run":3,"free":253,` +
-		`"clk":1767225600000001,"f":1,"d":1,"leave":true,"full":true}`
+		`"clk":1767225600000001,"f":1,"d":1,"leave":true,"full":true,"ov":0}`
 }
 
 func TestPodInfoGolden(t *testing.T) {

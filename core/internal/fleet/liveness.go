@@ -237,7 +237,7 @@ func (m *SessionManager) buildView(asOf time.Duration) *View {
 		if suspected {
 			view.suspected = lazymap.Set(view.suspected, peer.ID, true)
 		}
-		pod := assign.NewAssignee(peer.ID, peer.Status.AssignmentVersion, peer.Status.Sticky)
+		pod := assign.NewAssignee(peer.ID, peer.Status.Sticky)
 		pod.Bypassed = notClaiming || suspected
 		pod.ClaimsUntil = peer.Status.ClaimsUntil
 		for _, q := range peer.Status.Queues {

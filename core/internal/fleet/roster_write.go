@@ -62,7 +62,7 @@ func (m *SessionManager) nextAuthor(view *View) string {
 		return m.session.ID
 	}
 	for _, peer := range view.Eligible {
-		if peer.Status.Generation() >= Version5 && !view.Suspected(peer.ID) { // older pods do not know the roster
+		if !view.Suspected(peer.ID) {
 			return peer.ID
 		}
 	}

@@ -172,6 +172,7 @@ func (m *SessionManager) acknowledgeLocked(s storetype.Session, sent clock.Readi
 // encodeInfo encodes the pod's info for a heartbeat that is sent at now.
 func (m *SessionManager) encodeInfo(now clock.Reading) ([]byte, error) {
 	info := m.Self()
+	info.setVersion()
 	info.Clock = clock.FromTime(now.Wall)
 	info.Mono = clock.FromDuration(now.Mono)
 	info.Skew = now.Skew()

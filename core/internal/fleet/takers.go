@@ -18,7 +18,7 @@ func (v *View) Takers(queue, handler string) iter.Seq[*Peer] {
 		}
 		for _, peer := range v.Eligible {
 			info := &peer.Status
-			takes := info.Generation() >= Version5 && !v.suspected[peer.ID] && slices.Contains(info.Queues, queue) && info.ListsHandler(handler)
+			takes := !v.suspected[peer.ID] && slices.Contains(info.Queues, queue) && info.ListsHandler(handler)
 			if takes && !yield(peer) {
 				return
 			}

@@ -55,36 +55,19 @@ func variants(handler string, ofJobs bool) iter.Seq[string] {
 	}
 }
 
-// httpOptionsHandler is the pseudo-handler that a pod advertises if its http handler supports the
-// follow_redirects and expect_status fields.
 const httpOptionsHandler = "http response options"
 
-// WithCapabilities returns a pod's handlers, followed by the pseudo-handlers that the pod
-// advertises. The qualified names are for version 0.4.0, which does not read a pod's features.
+// WithCapabilities returns a pod's handlers, followed by the pseudo-handlers without which a pod of
+// version 0.6.0 gives this pod no every-pod runs.
 func WithCapabilities(handlers []string) []string {
 	all := append(slices.Clone(handlers), newerHandler)
 	if slices.Contains(handlers, httpHandler) {
 		all = append(all, httpOptionsHandler)
 	}
-	for _, f := range features {
-		for _, handler := range handlers {
-			if f.appliesToTasksOf(handler) {
-				all = append(all, qualify(handler, f.name))
-			}
-		}
-	}
 	return all
 }
 
-// IsCapability reports whether name is a pseudo-handler.
+// IsCapability reports whether name is a pseudo-handler. Version 0.6.0 also lists qualified names.
 func IsCapability(name string) bool {
 	return name == newerHandler || name == httpOptionsHandler || strings.Contains(name, needsStart)
-}
-
-// Capability returns the pseudo-handler that a pod must advertise to be assigned an every-pod run.
-func (j *Job) Capability() string {
-	if j.HandlerName() == httpHandler && j.hasHTTPOptions() {
-		return httpOptionsHandler
-	}
-	return newerHandler
 }

@@ -44,10 +44,6 @@ func payloadHas(field string) func(*Job) bool {
 	return func(j *Job) bool { return j.Payload.hasField(field) }
 }
 
-func (j *Job) hasHTTPOptions() bool {
-	return j.Payload.hasField("follow_redirects") || j.Payload.hasField("expect_status")
-}
-
 func (f *feature) appliesTo(handler string) bool { return f.handler == "" || f.handler == handler }
 
 func (f *feature) appliesToTasksOf(handler string) bool { return !f.jobsOnly && f.appliesTo(handler) }

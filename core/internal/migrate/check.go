@@ -12,7 +12,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -37,11 +36,11 @@ type livePods struct{ source, target []*fleet.Peer }
 
 // check fills in the plan, and returns an error if the plan has problems.
 func (m *migrator) check(ctx context.Context, source, target Host) error {
-	from, err := m.inspect(ctx, source, "source")
+	from, err := inspect(ctx, source)
 	if err != nil {
 		return fmt.Errorf("source: %w", err)
 	}
-	to, err := m.inspect(ctx, target, "target")
+	to, err := inspect(ctx, target)
 	if err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
@@ -86,9 +85,8 @@ type inspection struct {
 	pods     []*fleet.Peer
 }
 
-// inspect connects to a store, and reads its move and its live pods. name identifies the store in
-// the plan's problems.
-func (m *migrator) inspect(ctx context.Context, host Host, name string) (inspection, error) {
+// inspect connects to a store, and reads its move and its live pods.
+func inspect(ctx context.Context, host Host) (inspection, error) {
 	e, err := newEndpoint(ctx, host)
 	if err != nil {
 		return inspection{}, err
@@ -97,7 +95,7 @@ func (m *migrator) inspect(ctx context.Context, host Host, name string) (inspect
 	if err != nil {
 		return inspection{}, err
 	}
-	pods, err := m.checkPods(ctx, e, name)
+	pods, err := e.livePods(ctx)
 	return inspection{endpoint: e, move: move, pods: pods}, err
 }
 
@@ -184,20 +182,10 @@ func (m *migrator) chooseAction() string {
 	return ActionStart
 }
 
-// checkPods returns the live pods of a store, and reports those that are too old.
-func (m *migrator) checkPods(ctx context.Context, e *endpoint, name string) ([]*fleet.Peer, error) {
+// livePods returns the pods of the store whose sessions have not expired.
+func (e *endpoint) livePods(ctx context.Context) ([]*fleet.Peer, error) {
 	pods, err := storeio.Read(ctx, e.Conn, fleet.ListPeers, e.store)
-	pods = slices.DeleteFunc(pods, func(p *fleet.Peer) bool {
+	return slices.DeleteFunc(pods, func(p *fleet.Peer) bool {
 		return e.now()-p.Status.HeartbeatTime() > clock.FromDuration(p.TTL+clock.MaxSkew)
-	})
-	var old []string
-	for i := range pods {
-		if pods[i].Status.Generation() < fleet.Version3 {
-			old = append(old, pods[i].Pod)
-		}
-	}
-	if len(old) > 0 {
-		m.plan.problemf("these pods of the %s run a belfry version that does not support migration: %s; upgrade or stop them", name, format.Abbreviate(old))
-	}
-	return pods, err
+	}), err
 }

@@ -42,7 +42,7 @@ func (m *migrator) warnOfMaintenance(ctx context.Context, stores ...*endpoint) e
 				"after the migration, run belfry maintenance uncordon %[1]s there", c.Pod))
 		}
 	}
-	warnings, err := m.checkOverrides(ctx, overrides)
+	warnings, err := checkOverrides(overrides)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Dump passes everything durable in the store to yield, until yield returns false. Tasks are
-// converted to JSON, so that every version can restore them.
+// converted to JSON, which is the format of backups.
 func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
 	e, err := newEndpoint(ctx, host)
 	if err != nil {

@@ -161,11 +161,6 @@ func (e *endpoint) recentMove(ctx context.Context) (*meta.Move, error) {
 	return storeio.Read(ctx, e.Conn, e.Client.MoveWithin, storeio.MoveRecheck)
 }
 
-// readSettings returns the store's current metadata.
-func (e *endpoint) readSettings(ctx context.Context) (meta.Settings, error) {
-	return storeio.Read(ctx, e.Conn, e.Client.SettingsWithin, 0)
-}
-
 // startMove replaces the move that has the ID old with next. It keeps a move that already has the
 // ID of next.
 func (e *endpoint) startMove(ctx context.Context, old clock.Micros, next *meta.Move) error {

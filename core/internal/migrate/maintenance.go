@@ -135,7 +135,7 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, arrived records.Maint
 			Held:     p.Status.Held,
 			Cordoned: p.Status.Cordoned,
 		})
-		return p.Status.Generation() >= fleet.Version3 && !confirmed // an older pod never confirms
+		return !confirmed
 	})
 }
 

@@ -2,14 +2,12 @@ package migrate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
-	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -35,28 +33,19 @@ func (e *endpoint) receiveOverrides(ctx context.Context, rec *storetype.Record) 
 		return err
 	}
 	return e.awaitObeyed(ctx, func(p *fleet.Peer) bool {
-		return p.Status.Overrides != nil && *p.Status.Overrides < stored.OverridesVersion
+		return p.Status.Overrides < stored.OverridesVersion
 	})
 }
 
 // checkOverrides returns the warnings about the overrides that will be in effect after the migration, or
 // an error if the target cannot store them.
-func (m *migrator) checkOverrides(ctx context.Context, list records.Overrides) (warnings []string, err error) {
-	if len(list) == 0 {
-		return nil, nil
-	}
+func checkOverrides(list records.Overrides) (warnings []string, err error) {
 	for i := range list {
 		if o := &list[i]; o.Hold {
 			warnings = append(warnings, fmt.Sprintf("the group %s stays on hold in the target; belfry groups clear releases it there", o.Group))
 		}
 	}
-	pods, err := storeio.Read(ctx, m.to.Conn, fleet.ListPeers, m.to.store)
-	for _, p := range pods {
-		if p.Status.Generation() < fleet.Version5 {
-			warnings = append(warnings, fmt.Sprintf("pod %s of the target ignores the overrides of groups and queues; upgrade it", p.Pod))
-		}
-	}
-	return warnings, errors.Join(err, list.CheckSize())
+	return warnings, list.CheckSize()
 }
 
 // omitOverrides notes the overrides in rec that are not in effect in the store.

@@ -39,9 +39,6 @@ type receiver struct {
 	// redelivered, if set, is called for a parcel whose job has arrived before.
 	redelivered func(p, here *parcel)
 
-	// encoding, if set, converts a task that comes from elsewhere to the encoding that it must have here.
-	encoding func(storetype.Record) storetype.Record
-
 	replacesUnused bool // a job of the target that has not fired counts as waiting
 
 	kept atomic.Int64 // jobs that the target has independently
@@ -51,29 +48,19 @@ type receiver struct {
 }
 
 func newReceiver(ctx context.Context, target *endpoint, move *meta.Move, prepare func(*arrival) error) (*receiver, error) {
-	settings, err := target.readSettings(ctx) // the upgrade cannot be undone during the move
-	if err != nil {
-		return nil, err
-	}
 	incidents, err := newPendingIncidents(ctx, target)
 	r := &receiver{endpoint: target, move: move, incidents: incidents, prepare: prepare, collisions: map[string]bool{}}
 	r.collide = r.meet
-	switch {
-	case !settings.CompactsTasks():
-		r.encoding = step.Expand
-	case move.Role == meta.RoleRestore: // a backup holds JSON, but must fit into a store like its source
-		r.encoding = step.Compact
-	}
 	return r, err
 }
 
 // encoded returns the record of an arrival, with its state.
 func (r *receiver) encoded(a *arrival) storetype.Record {
 	a.State = step.EncodeState(&a.state)
-	if r.encoding == nil {
-		return a.Record
+	if r.move.Role == meta.RoleRestore { // a backup holds JSON, but must fit into a store like its source
+		return step.Compact(a.Record)
 	}
-	return r.encoding(a.Record)
+	return a.Record
 }
 
 // An arrival is a job as it will be written to the target.

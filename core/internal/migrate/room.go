@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/meta"
-	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -82,18 +81,10 @@ func (m *migrator) sizeInTarget(ctx context.Context, recs []storetype.Record) (s
 		}
 	}
 
-	target, err := storeio.Read(ctx, m.to.Conn, m.to.Client.SettingsWithin, storeio.MoveRecheck)
-	if err != nil {
-		return 0, err
-	}
-
 	var withHistory []*parcel
 	for i := range recs {
 		if there[i].Version != 0 {
 			continue
-		}
-		if target.Level != 0 && !target.CompactsTasks() { // an empty store has no level yet
-			recs[i] = step.Expand(recs[i])
 		}
 		size += m.room.space.Cost.ofRecord(&recs[i])
 		if p := newParcel(&recs[i]); p.isJob() && p.maxHistory() > 0 {

@@ -1,10 +1,6 @@
 package migrate
 
-import (
-	"cmp"
-
-	"github.com/belfry-io/belfry/core/storetype"
-)
+import "github.com/belfry-io/belfry/core/storetype"
 
 // SpaceCost describes a store's overhead. Package core documents the fields.
 type SpaceCost struct {
@@ -13,8 +9,6 @@ type SpaceCost struct {
 	KeyCopies    int
 	SlackPercent int
 	MaxSlack     int
-
-	KeepsVersions bool
 }
 
 // typicalCost returns the overhead that is assumed for a store that reports none.
@@ -24,15 +18,6 @@ func typicalCost() SpaceCost {
 
 func (c SpaceCost) ofRecord(rec *storetype.Record) int64 {
 	return int64(c.Record + c.KeyCopies*len(rec.Key) + c.withSlack(len(rec.Spec)+len(rec.State)))
-}
-
-// OfRewrite returns the bytes by which a store grows when a record is replaced with another version.
-func (c SpaceCost) OfRewrite(before, after *storetype.Record) int64 {
-	c = cmp.Or(c, typicalCost())
-	if c.KeepsVersions {
-		return c.ofRecord(after)
-	}
-	return c.ofRecord(after) - c.ofRecord(before)
 }
 
 func (c SpaceCost) ofEntries(entries []storetype.Entry) (size int64) {

@@ -2,12 +2,14 @@ package pod
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
@@ -64,6 +66,9 @@ func (pod *Pod) readControl(ctx context.Context) error {
 	call, cancel := context.WithTimeout(ctx, pod.opts.SessionTTL/2)
 	defer cancel()
 	changed, err := pod.filter.Read(call)
+	if errors.Is(err, meta.ErrNewerStore) {
+		pod.stopForFormat(err)
+	}
 	if err != nil && ctx.Err() == nil {
 		pod.store.Failed(err)
 	}

@@ -22,7 +22,6 @@ import (
 // the pod had died. An extendable shutdown first finishes the runs that would then be lost.
 func (pod *Pod) drain(deadlines *shutdown.Deadlines) error {
 	pod.loop.Call(func(now clock.Reading) {
-		pod.reportOrderedTasks(now)
 		pod.session.drain.at = pod.handoffTime(now.Store)
 		pod.session.drain.mono = now.Mono + (pod.session.drain.at - now.Store).Duration()
 	})
@@ -101,7 +100,7 @@ func (pod *Pod) abandonRuns(deadlines *shutdown.Deadlines) {
 // handoffTime returns the time at which the pod stops claiming if it starts to drain at now. This
 // is the start of the first bucket that the other pods will prefetch after they learn of the drain.
 func (pod *Pod) handoffTime(now clock.Micros) clock.Micros {
-	if pod.opts.Drain < 0 {
+	if pod.opts.Drain < 0 || pod.newerStore.Err() != nil {
 		return now
 	}
 	if pod.fleet.alone(pod.session.id, pod.opts.Queues) {

@@ -38,9 +38,8 @@ func (f *fleetState) eligiblePods(spec *jobdef.Spec) []string {
 	if f.view == nil {
 		return nil
 	}
-	capability := spec.Capability()
 	for _, p := range f.view.Eligible {
-		if p.Status.CanRun(&spec.Job) && p.Status.HasHandler(capability) {
+		if p.Status.CanRun(&spec.Job) {
 			sessions = append(sessions, p.ID)
 		}
 	}

@@ -74,11 +74,10 @@ func (h *heartbeat) describe() fleet.Info {
 		Finishing:         status.finishing,
 		Isolating:         status.isolating,
 		NeededHelp:        status.neededHelp,
-		Overrides:         new(status.overrides),
+		Overrides:         status.overrides,
 	}
-	info.SetCurrentGeneration()
 	if status.admission != nil {
-		info.SetFailures(status.admission.Failures)
+		info.Failures = status.admission.Failures
 		info.Suspects = status.admission.Suspects
 	}
 	if list := h.activity.published.Load(); list != nil {

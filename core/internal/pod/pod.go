@@ -43,6 +43,10 @@ type Pod struct {
 	sessions *fleet.SessionManager
 	fatal    chan error // the store was closed
 
+	// newerStore ends, with the error as its cause, when the store gets a format that is too new.
+	newerStore    context.Context //nolint:containedctx // a signal that has a cause
+	stopForFormat context.CancelCauseFunc
+
 	// The parts. Each owns its state, and none knows the Pod.
 	store     *failover.Monitor
 	filter    *runnable.Filter
@@ -75,9 +79,12 @@ type Pod struct {
 // Status returns what other goroutines may know about the pod.
 func (pod *Pod) Status() *Status { return pod.status }
 
-// Run starts the pod's goroutines and blocks until ctx ends or the store is closed. It then drains
-// the pod, stops the finder and the duties, and ends the session. The event loop stops last.
+// Run starts the pod's goroutines and blocks until ctx ends, the store is closed or its format
+// becomes too new. It then drains the pod, stops the finder and the duties, and ends the session. The
+// event loop stops last.
 func (pod *Pod) Run(ctx context.Context) error {
+	pod.newerStore, pod.stopForFormat = context.WithCancelCause(context.WithoutCancel(ctx))
+	defer pod.stopForFormat(nil)
 	_ = pod.readControl(ctx) // followControl retries
 	base, cancelBase := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelBase()
@@ -104,6 +111,7 @@ func (pod *Pod) Run(ctx context.Context) error {
 	var err error
 	select {
 	case <-ctx.Done():
+	case <-pod.newerStore.Done():
 	case err = <-pod.fatal:
 	}
 	deadlines := shutdown.Begin(ctx, pod.opts.Drain)
@@ -128,6 +136,9 @@ func (pod *Pod) Run(ctx context.Context) error {
 	cancelBase()
 	stopLoop()
 	pod.loop.Wait()
+	if cause := context.Cause(pod.newerStore); cause != nil {
+		return errors.Join(cause, err)
+	}
 	return err
 }
 

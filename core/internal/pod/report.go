@@ -84,20 +84,3 @@ func (pod *Pod) reportUnserved(handler, key string, fire clock.Micros) {
 		Err:     fmt.Errorf("no live pod has the handler %q, which job %s needs", handler, job),
 	})
 }
-
-// reportOrderedTasks emits an event if a stopping pod leaves ordered tasks in a queue that has an
-// older pod. Other current pods do not count, because a downgrade is about to stop them too.
-func (pod *Pod) reportOrderedTasks(now clock.Reading) {
-	for _, id := range pod.feed.OrderedLanes() {
-		older := func(p *fleet.Peer) bool {
-			return p.Status.Generation() < fleet.Version4 && slices.Contains(p.Status.Queues, id.Queue)
-		}
-		if !slices.ContainsFunc(pod.fleet.view.All, older) {
-			continue
-		}
-		err := fmt.Errorf("ordered tasks are waiting, for example in group %s, and pods of version 0.3.0 or earlier cannot run them; "+
-			"keep a newer pod in queue %s until they have finished", id.Group, id.Queue)
-		pod.host.Emit(report.Event{Kind: report.EventUnserved, Time: now.Store.Time(), Err: err})
-		return
-	}
-}

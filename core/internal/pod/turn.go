@@ -77,11 +77,11 @@ func (pod *Pod) announceLaneChange(job *heldJob, op *storetype.Op, effects *step
 	case step.InLane(&job.Rec) && job.turn != nil && job.turn.Shared():
 		op.Announce = true
 		if lane.OwnerTopic(op) != 0 { // the task does not move to another owner
-			pod.client.SetTopic(op, job.turn.OfferTopic())
+			op.Topic = job.turn.OfferTopic()
 		}
 	case job.concernsOwner(op, effects, pod.fleet.size()):
 		op.Announce = true
-		pod.client.SetTopic(op, lane.OwnerTopic(op))
+		op.Topic = lane.OwnerTopic(op)
 	}
 }
 

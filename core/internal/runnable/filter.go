@@ -140,7 +140,7 @@ func (f *Filter) Describe(info *fleet.Info) {
 	info.Held = slices.DeleteFunc(slices.Clone(f.config.Queues), func(queue string) bool { return !maintenance.OnHold(queue, now) })
 	info.HeldStrictly = slices.DeleteFunc(slices.Clone(info.Held), func(queue string) bool { return !maintenance.OnStrictHold(queue, now) })
 	info.Cordoned = maintenance.Cordoned(f.config.Name)
-	info.Full = info.Full || info.Cordoned // pods of every version bypass a full pod
+	info.Full = info.Full || info.Cordoned // the other pods bypass a full pod
 }
 
 // logMove logs a change of the store's role.

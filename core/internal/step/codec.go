@@ -11,8 +11,7 @@ import (
 )
 
 // This file chooses between JSON and the compact encoding. A record gets its encoding when it is
-// created, and State.Compact carries it from each read to the next write. No writer of an existing
-// record therefore needs to know the store's level, and compare-and-set makes a conversion final.
+// created, and State.Compact carries it from each read to the next write.
 
 // EncodeSpec returns the stored form of a definition that is written together with state. If the
 // definition has no compact form, it clears state.Compact, so call it before encoding the state.
@@ -74,7 +73,7 @@ func IsCompact(rec *storetype.Record) bool {
 	return strings.HasPrefix(rec.Key, keyspace.JobPrefix) && (format.IsCompact(rec.Spec) || compactState)
 }
 
-// Expand returns a record in the encoding that every version reads. A part that cannot be decoded
+// Expand returns a record as JSON, which is the encoding of backups. A part that cannot be decoded
 // stays as it is.
 func Expand(rec storetype.Record) storetype.Record {
 	if !IsCompact(&rec) {

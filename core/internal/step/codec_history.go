@@ -10,9 +10,8 @@ import (
 )
 
 const (
-	maxBriefText          = 200     // maximum bytes of the error, and of the reason, in an incident
-	maxBriefParams        = 400     // an incident omits parameter values that have more bytes
-	maxBriefIncidentBytes = 2 << 10 // incidents up to this size are assumed to be in brief form
+	maxBriefText   = 200 // maximum bytes of the error, and of the reason, in an incident
+	maxBriefParams = 400 // an incident omits parameter values that have more bytes
 )
 
 // HistoryOf converts the outcomes of a state transition into entries for the record's history.
@@ -124,19 +123,6 @@ func (o *Outcome) brief() (b Outcome, truncated bool) {
 	}
 	shortened := b.Reason != o.Reason || b.Error != o.Error || b.Params != o.Params
 	return b, shortened || o.Output != "" || len(o.Attempts) > 0
-}
-
-// ShortIncident returns a compact version of an entry in the incident log.
-func ShortIncident(data []byte) []byte {
-	if len(data) <= maxBriefIncidentBytes {
-		return data
-	}
-	o, truncated, err := DecodeBrief(data)
-	if err != nil || truncated {
-		return data
-	}
-	o, _ = o.brief()
-	return EncodeBrief(&o)
 }
 
 // erasedError replaces an error that was erased.

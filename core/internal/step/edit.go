@@ -198,7 +198,7 @@ func (s *stepper) redefine(next *jobdef.Spec) {
 		s.state.Failure = nil
 	}
 	if s.spec == nil {
-		s.state.Compact = s.env.Compact
+		s.state.Compact = next.Enqueued() // EncodeSpec clears it if the task has no compact form
 	}
 	s.spec = next
 	s.effects.Spec = next

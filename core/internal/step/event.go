@@ -24,7 +24,6 @@ type Env struct {
 	CanRun    bool              // whether the pod serves the job's queue and has its handler
 	GroupWait clock.Micros      // recheck delay while the job's concurrency group is full; otherwise 0
 	Park      bool              // move the job to keyspace.WaitingQueue if it only waits for a group slot
-	Compact   bool              // a new task gets the compact encoding
 	StoreFull bool              // the store has no room for a tombstone
 	Terse     bool              // the store has no room for the details of results; see terse.go
 	Move      *meta.Move        // the store's latest migration; nil if there was none

@@ -164,6 +164,7 @@ func checkRoundTrip(st State) error {
 		return err
 	}
 	want := cloneState(&st)
+	want.Compact = st.Compact && st.Mode != ModeDeleted // a tombstone's state is always JSON
 	for i := range want.Recent {
 		want.Recent[i] = stored(want.Recent[i])
 	}

@@ -30,7 +30,6 @@ type Client struct {
 	stripes atomic.Int64 // 0 until the metadata record has been read
 	move    atomic.Pointer[knownSettings]
 
-	upgraded    atomic.Bool
 	initialized atomic.Bool // see Initialize
 }
 

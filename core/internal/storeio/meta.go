@@ -1,6 +1,7 @@
 package storeio
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -29,15 +30,14 @@ func (c *Client) StripeCount(ctx context.Context) (int, error) {
 }
 
 // Initialize precedes a client's writes, and returns the number of stripes. In a new store, it creates
-// the metadata record, which fixes that number and the level. A read must not do so, because the store
-// may be meant for older pods.
+// the metadata record, which fixes that number and the format. A read must not do so, because the store
+// may be meant for pods of the previous release.
 func (c *Client) Initialize(ctx context.Context) (stripes int, err error) {
 	if c.initialized.Load() || readonly.Is(ctx) {
 		return c.StripeCount(ctx)
 	}
 	sent := c.Clock.Now()
 	var stored meta.Settings
-	var created bool
 	err = c.Update(ctx, Update{
 		Keys:  []string{keyspace.MetaKey},
 		Guard: Unguarded,
@@ -47,7 +47,6 @@ func (c *Client) Initialize(ctx context.Context) (stripes int, err error) {
 				return nil, err
 			}
 			stored = m
-			created = created || rec.Version == 0
 			if rec.Version != 0 && !standby {
 				return NoWrite()
 			}
@@ -57,11 +56,6 @@ func (c *Client) Initialize(ctx context.Context) (stripes int, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("cannot read or create the store's metadata record: %w", err)
 	}
-	upgraded := stored.Level > meta.FirstLevel
-	if created && upgraded {
-		_ = c.SetLayout(ctx, stored.Level) // the old layout works too, and ReadLevel reports it
-	}
-	c.upgraded.Store(upgraded)
 	c.move.Store(&knownSettings{stored, sent})
 	c.stripes.Store(int64(stored.Stripes))
 	c.initialized.Store(true)
@@ -71,11 +65,11 @@ func (c *Client) Initialize(ctx context.Context) (stripes int, err error) {
 // initialMeta returns the metadata that the record holds or must get. It reports whether it has
 // added the standby role.
 func (c *Client) initialMeta(ctx context.Context, rec *storetype.Record) (m meta.Settings, standby bool, err error) {
-	m = (meta.Settings{Stripes: keyspace.DefaultStripes})
 	if rec.Version != 0 {
 		m, err = meta.Decode(rec.State)
 	} else {
-		m.Level, err = c.initialLevel(ctx)
+		m.Stripes = keyspace.DefaultStripes
+		m.Upgrade()
 	}
 	if err != nil || !c.standby || m.Move != nil {
 		return m, false, err
@@ -86,6 +80,38 @@ func (c *Client) initialMeta(ctx context.Context, rec *storetype.Record) (m meta
 	}
 	m.Move = &meta.Move{ID: c.Clock.StoreTime(), Role: meta.RoleStandby}
 	return m, true, nil
+}
+
+// Upgrade gives the store the latest format, and reports whether that has changed its metadata.
+func (c *Client) Upgrade(ctx context.Context) (changed bool, err error) {
+	defer c.ForgetMove()
+	err = c.Update(ctx, Update{
+		Keys:  []string{keyspace.MetaKey},
+		Guard: Unguarded,
+		Change: func(_ int, rec *storetype.Record, _ *meta.Move) (*storetype.Op, error) {
+			m, _, err := c.initialMeta(ctx, rec)
+			m.Upgrade()
+			state := meta.Encode(m)
+			if err != nil || bytes.Equal(state, rec.State) {
+				return nil, err
+			}
+			changed = true
+			return &storetype.Op{New: storetype.Record{State: state}, Announce: true}, nil
+		},
+	})
+	return changed, err
+}
+
+// noteMeta decodes a metadata record, which may be missing, and remembers its number of stripes.
+func (c *Client) noteMeta(rec *storetype.Record) (meta.Settings, error) {
+	if rec.Version == 0 {
+		return meta.Settings{}, nil
+	}
+	m, err := meta.Decode(rec.State)
+	if err == nil {
+		c.stripes.Store(int64(m.Stripes))
+	}
+	return m, err
 }
 
 // A knownSettings is the result of the latest read of the metadata record.

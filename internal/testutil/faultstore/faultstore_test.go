@@ -127,6 +127,5 @@ func TestWrapKeepsTheOptionalInterfaces(t *testing.T) {
 	}()
 	Wrap(struct {
 		core.Store
-		core.Upgrader
 	}{})
 }

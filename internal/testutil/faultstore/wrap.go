@@ -19,7 +19,6 @@ func Wrap(inner core.Store, rules ...Rule) core.Store {
 	shared, _ := inner.(everyBackend)
 	space, _ := inner.(core.SpaceReporter)
 	members, _ := inner.(core.MemberReporter)
-	upgrader, _ := inner.(core.Upgrader)
 	counter, _ := inner.(core.DueCounter)
 	sampler, _ := inner.(core.DueSampler)
 
@@ -29,7 +28,7 @@ func Wrap(inner core.Store, rules ...Rule) core.Store {
 		memory,
 		etcdStore{s, shared, space},
 		raftStore{memory, space, members},
-		redisStore{memory, space, upgrader, dueSampler{s, sampler}},
+		redisStore{memory, space, dueSampler{s, sampler}},
 	} {
 		if optional(candidate) == optional(inner) {
 			return candidate
@@ -39,11 +38,11 @@ func Wrap(inner core.Store, rules ...Rule) core.Store {
 }
 
 // optional reports which of the optional interfaces s has.
-func optional(s core.Store) [10]bool {
+func optional(s core.Store) [9]bool {
 	return [...]bool{
 		is[core.Adopter](s), is[core.Checker](s), is[core.DueCounter](s), is[core.DueSampler](s),
 		is[core.IncidentRewriter](s), is[core.MemberReporter](s), is[core.Rejoiner](s),
-		is[core.RollbackReporter](s), is[core.SpaceReporter](s), is[core.Upgrader](s),
+		is[core.RollbackReporter](s), is[core.SpaceReporter](s),
 	}
 }
 
@@ -80,7 +79,6 @@ type raftStore struct {
 type redisStore struct {
 	memoryStore
 	core.SpaceReporter
-	core.Upgrader
 	dueSampler
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,49 +81,5 @@ func TestFailureOutputIsBounded(t *testing.T) {
 	}
 	if raw(t, r).Exists(t.Context(), log).Val() == 1 && size(t, r, log) > keep<<10 {
 		t.Error("the deleted job keeps what it printed")
-	}
-}
-
-// TestLongIncidentsAreTruncated checks that the full-length incidents written by version 0.1.0 are
-// truncated, even when the server is out of memory.
-func TestLongIncidentsAreTruncated(t *testing.T) {
-	t.Parallel()
-	r := proctest.StartRedis(t)
-	s := open(t, r.URL(""))
-	const n = 300
-	whole := func(i int) string {
-		return fmt.Sprintf(`{"job":"loud","fire":"2026-01-02T03:04:05Z","count":1,"kind":"failed","token":%d,"cause":"schedule","ended":"2026-01-02T03:04:06Z","error":"exit status 1","output":%q}`,
-			i, strings.Repeat("x", 16<<10))
-	}
-	rec := core.Record{Key: "job/loud", Stripe: shardOf("job/loud")}
-	for i := 0; i < n; i += 50 {
-		op := core.Op{Old: rec, New: core.Record{State: []byte("s")}}
-		for k := i; k < i+50; k++ {
-			op.History = append(op.History, core.Entry{Slot: k % 5, Time: epochDay.Add(time.Duration(k/2) * time.Microsecond), Data: []byte(whole(k)), Incident: true})
-		}
-		apply(t, s, op)
-		rec = get(t, s, rec.Key)
-	}
-	before := size(t, r, "belfry:{meta}:incidents")
-	config(t, r, "maxmemory", "1")
-	watch(t, s)
-	var (
-		entries []core.Entry
-		err     error
-	)
-	waitfor.Condition(t, "the incidents are short", func() bool {
-		if size(t, r, "belfry:{meta}:incidents") >= n<<10 {
-			return false
-		}
-		entries, err = s.Log(t.Context(), core.LogQuery{Limit: 2 * n})
-		return err != nil || !slices.ContainsFunc(entries, func(e core.Entry) bool { return len(e.Data) > 16<<10 })
-	})
-	if err != nil || len(entries) != n || before < n*16<<10 {
-		t.Fatalf("%d incidents, %v; they had %d bytes", len(entries), err, before)
-	}
-	for i, e := range entries {
-		if k := n - 1 - i; !e.Time.Equal(epochDay.Add(time.Duration(k/2)*time.Microsecond)) || !strings.Contains(string(e.Data), "exit status 1") || len(e.Data) > 300 {
-			t.Fatalf("incident %d is %.400s at %v", i, e.Data, e.Time)
-		}
 	}
 }
