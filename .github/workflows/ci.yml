@@ -12,18 +12,17 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the compatibility tests build earlier releases from the history
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
-          path: ~/.cache/belfry # tools, etcd servers and released binaries
+          path: ~/.cache/belfry # tools and the etcd server
           key: belfry-${{ github.job }}-${{ hashFiles('Makefile', 'go.mod', 'test/etcdserver/**/go.sum') }}
       - name: Run the tests as root
         run: sudo --preserve-env=HOME,CI env "PATH=$PATH" .ci/run
