@@ -2,9 +2,6 @@
 # lint".
 version: "2"
 
-run:
-  build-tags: [belfrysim]
-
 linters:
   default: all
   disable:

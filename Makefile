@@ -30,8 +30,16 @@ help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1|\2/' | column -t -s '|'
 
 .PHONY: build
-build: ## build the binary into bin/belfry
+build: ## build a static binary into bin/belfry
 	CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$(strip $(VERSION))" -o bin/belfry ./cli/belfry
+
+# The tests and benchmarks build everything with Go's default flags, and so share compiled packages with
+# each other and with `go install`. Any other flag, such as -trimpath, would compile all packages again.
+BELFRY := bin/dev/belfry
+
+.PHONY: dev
+dev: ## build the binary that the tests and benchmarks use into bin/dev
+	go build -o $(BELFRY) ./cli/belfry
 
 # deploy/release.sh uses these tools.
 export NFPM CYCLONEDX
@@ -76,7 +84,7 @@ endef
 # A test's name decides its tier. See CONTRIBUTING.md.
 RELEASE_TESTS := ^TestRelease_
 HEAVY_TESTS := ^TestHeavy_
-CI_TIER := -skip '$(RELEASE_TESTS)|$(HEAVY_TESTS)'
+USUAL_TESTS := -skip '$(RELEASE_TESTS)|$(HEAVY_TESTS)'
 RELEASE_TIER := -run '$(RELEASE_TESTS)'
 
 # The timeout only detects a hang. Go's default of 10 minutes is too short, because a large package
@@ -84,73 +92,73 @@ RELEASE_TIER := -run '$(RELEASE_TESTS)'
 HANG_TIMEOUT := -timeout 25m
 
 # gotestsum lists failed and skipped tests at the end. `make lint` runs vet.
-RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -parallel 3 $(HANG_TIMEOUT)
+RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -parallel 4 $(HANG_TIMEOUT)
 
 # go test succeeds if its pattern matches no test. This filter of its output fails instead.
 FAIL_WITHOUT_TESTS := awk '{ print } /no tests to run|no test files/ { missing = 1 } END { exit missing }'
 
-# These packages start no goroutines and need no server, so `make short` runs all their tests.
-SEQUENTIAL := ./backend/raft/internal/codec ./bench/chart ./bench/figure ./bench/report ./cli/internal/importer ./core/internal/cron \
-	./core/internal/step ./internal/base/fastjson ./internal/base/jobfield ./internal/base/textfile ./internal/base/timetext \
-	./internal/daysoff ./internal/repocheck ./internal/termtext ./jobfile
-
-# The tests of these packages judge other processes, which the race detector would only delay.
-UNRACED := ./cli ./cli/belfry ./deploy/... ./internal/explain
-
-# All other packages of the root module, including new ones, run with the race detector.
-RACED = $$(go list ./... | grep -vxF "$$(go list $(SEQUENTIAL) $(UNRACED))")
-
-# Among the release tests, only those of the backends use the race detector. The others test large
-# sizes or judge processes that were built without it.
-RELEASE_RACED := ./backend/etcd ./backend/raft ./backend/redis
+# tested PATTERNS lists the packages of the root module that match and have tests.
+tested = $(patsubst github.com/belfry-io/belfry/%,./%,$(shell go list -f '{{ if or .TestGoFiles .XTestGoFiles }}{{ .ImportPath }}{{ end }}' $(1)))
 
 # packages-with DIR,PREFIX lists the packages of the module in DIR that have tests with that prefix.
-packages-with = $$(cd $(1) && go list -f '{{ .Dir }}' ./... | while read -r dir; do \
-	! grep -qs '^func $(2)' "$$dir"/*_test.go || echo "./$${dir\#"$$PWD"/}"; done)
+packages-with = $(shell cd $(1) && go list -f '{{ .Dir }}' ./... | while read -r dir; do \
+	! grep -qs '^func $(2)' "$$dir"/*_test.go || echo "$$dir"; done | sed "s|^$$PWD|.|")
+
+BACKENDS := ./backend/etcd ./backend/raft ./backend/redis
+MAIN = $(call tested,./backend/... ./core/...)
+
+# Goroutines share data in these packages. With RACE=1, their usual tests run with the race detector.
+# The release tier runs all other tests with it.
+CONCURRENT := $(BACKENDS) ./backend/memory ./backend/raft/internal/fsm ./backend/raft/internal/storage ./backend/raft/internal/transport \
+	./core ./core/internal/duty ./core/internal/pod ./core/internal/runner ./core/internal/storeio ./archive ./notify ./web
+RACED := $(if $(RACE),$(CONCURRENT))
+
+# usual-tests PACKAGES runs each usual test of the packages once.
+define usual-tests
+$(if $(RACE),@./setup.sh --race)
+$(if $(RACE),@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 -race $(filter $(RACED),$(1)))
+@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 $(filter-out $(RACED),$(1))
+endef
 
 .PHONY: short
-short: ## unit tests and step scripts; starts no server
-	@$(test-env); go test -short -vet=off $(HANG_TIMEOUT) -skip '$(RELEASE_TESTS)' ./...
+short: ## the usual tests that need no server
+	@$(test-env); go test -short -vet=off $(HANG_TIMEOUT) $(USUAL_TESTS) ./...
 
 .PHONY: test
-test: setup short ## short, then the store contract on real Redis, etcd and Raft, and a short four-pod run
-	@$(test-env); BELFRY_REQUIRE=redis,etcd go test -vet=off -p 3 -parallel 3 $(HANG_TIMEOUT) -run '^TestContract(SingleNode)?$$' ./backend/{redis,etcd,raft} | \
-		$(FAIL_WITHOUT_TESTS)
-	go run ./cli/belfry demo --every 1s --for 5s --wait 2m --http ""
+test: export BELFRY_REQUIRE ?= redis,etcd
+test: setup dev $(GOTESTSUM) ## the engine, the stores on real Redis, etcd and Raft, and a short four-pod run; RACE=1 adds the race detector
+	$(call usual-tests,$(MAIN))
+	$(BELFRY) demo --every 1s --for 5s --wait 2m --http ""
 
-# The engine comes first, because it takes longest.
-.PHONY: test-race
-test-race: $(GOTESTSUM) ## CI tier: the concurrent packages with the race detector, also on real servers
-	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) $(CI_TIER) -race -p 3 -timeout 45m ./core/internal/pod ./core $(RACED)
+.PHONY: test-others
+test-others: setup $(GOTESTSUM) ## CI tier: the other packages of the root module, such as the CLI; RACE=1 adds the race detector
+	$(call usual-tests,$(filter-out $(MAIN),$(call tested,./...)))
+
+.PHONY: test-heavy
+test-heavy: $(GOTESTSUM) ## CI tier: the tests that take seconds of CPU time each
+	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -p 2 $(call packages-with,.,TestHeavy_)
 
 .PHONY: test-system
-test-system: setup $(GOTESTSUM) ## CI tier: the other packages, such as the CLI, the browser tests and compatibility with the latest release
-	@$(test-env); failed=0; \
-	$(RUN_TESTS) $(CI_TIER) -p 2 $(UNRACED) || failed=$$?; \
-	(cd test && $(RUN_TESTS) $(CI_TIER) -p 2 ./...) || failed=$$?; \
-	exit $$failed
+test-system: setup $(GOTESTSUM) ## CI tier: the module test, such as the manual's examples, the browser and the stored data of all releases
+	@$(test-env); cd test; $(RUN_TESTS) $(USUAL_TESTS) -p 2 ./...
 
 .PHONY: test-release
 test-release: ## the whole release tier; needs root and a Docker Engine
 	@.ci/release
 
-# This test measures memory. With the race detector, it would use up most of its package's timeout.
+.PHONY: test-race
+test-race: $(GOTESTSUM) ## release tier: the race detector on the tests of the root module that the CI tier runs without it
+	@./setup.sh --race
+	@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -race -p 2 -timeout 60m $(filter-out $(CONCURRENT),$(call tested,./...))
+	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -race -p 2 -timeout 90m $(call packages-with,.,TestHeavy_)
+
+# This test only measures memory, so it runs with the other tests of large sizes.
 HEAP_TEST := ^TestRelease_HeapOfAMillionTasks
 
 .PHONY: test-topologies
 test-topologies: $(GOTESTSUM) ## release tier: other server versions and topologies, with the race detector
 	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(HEAP_TEST)' -race -p 2 $(RELEASE_RACED)
-
-.PHONY: test-heavy
-test-heavy: $(GOTESTSUM) ## release tier: the tests that only `make short` runs in the CI tier, shuffled and, if concurrent, with the race detector
-	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -race -p 2 -timeout 90m \
-		$$(go list $(call packages-with,.,TestHeavy_) | grep -xF "$(RACED)")
-	@$(test-env); $(RUN_TESTS) -skip '$(RELEASE_TESTS)|^TestStepProperties$$' -race ./core/internal/step
-	@$(test-env); $(RUN_TESTS) -skip '$(RELEASE_TESTS)' -p 2 $(SEQUENTIAL)
-	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -p 2 $$(go list $(call packages-with,.,TestHeavy_) | grep -xF "$$(go list $(UNRACED))")
+	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(HEAP_TEST)' -race -p 2 $(BACKENDS)
 
 # This test needs minutes of CPU time, so .ci/release runs it with the simulations.
 WEEK_TEST := ^TestRelease_HealthyWeek
@@ -159,17 +167,15 @@ WEEK_TEST := ^TestRelease_HealthyWeek
 test-week: ## release tier: a simulated week of normal operation raises no alert
 	go test -vet=off -timeout 60m ./cli -run '$(WEEK_TEST)' | $(FAIL_WITHOUT_TESTS)
 
+# These tests use large sizes or judge other processes, so the race detector would only delay them.
 .PHONY: test-long
 test-long: setup $(GOTESTSUM) ## release tier: the other long and large tests of the root module
-	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(WEEK_TEST)' -p 2 $$(grep -vxF $(RELEASE_RACED:%=-e %) <<<"$(call packages-with,.,TestRelease_)")
-	go test -vet=off $(HANG_TIMEOUT) ./backend/raft -run '$(HEAP_TEST)' | $(FAIL_WITHOUT_TESTS)
+	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(WEEK_TEST)' -p 2 $(filter-out $(BACKENDS),$(call packages-with,.,TestRelease_))
+	@$(test-env); $(RUN_TESTS) -run '$(HEAP_TEST)' ./backend/raft | $(FAIL_WITHOUT_TESTS)
 
 .PHONY: test-faults
-test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, scaling and the data of older releases, on real processes
-	@$(test-env); packages=$(call packages-with,test,TestRelease_); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 -timeout 60m $$packages
-
-.PHONY: test-all
-test-all: test test-race test-system simulate test-topologies test-long test-heavy test-broken test-faults test-peers test-manifests test-postgres ## every test of both tiers that needs no container
+test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, the dashboard and the upgrade from the latest release, on real processes
+	@$(test-env); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 -timeout 60m $(call packages-with,test,TestRelease_)
 
 .PHONY: test-one
 test-one: ## the top-level test TEST of PACKAGE with the race detector, such as PACKAGE=./backend/redis TEST=TestContract
@@ -180,7 +186,7 @@ $(GOTESTSUM):
 
 .PHONY: test-postgres
 test-postgres: ## release tier: the PostgreSQL example module, with the race detector
-	cd examples/postgres && go vet ./... && go test -race -shuffle=on $(HANG_TIMEOUT) ./...
+	cd examples/postgres && go test -vet=off -race -shuffle=on $(HANG_TIMEOUT) ./...
 
 .PHONY: test-manifests
 test-manifests: ## release tier: the Helm chart and the Kubernetes manifests
@@ -200,19 +206,22 @@ test-fields: ## the part of `make short` that checks that each job and task fiel
 manifests: ## generate the manifests in deploy/kubernetes from the Helm chart
 	go test -C deploy/helm -vet=off -count=1 -run '^TestManifestsAreCurrent$$' . -update
 
-# Helm has many dependencies, so the CI tier neither downloads nor compiles this module.
-.PHONY: lint-helm
-lint-helm: $(GOLANGCI) ## release tier: check that the module deploy/helm is tidy, and lint it
-	go -C deploy/helm mod tidy -diff
-	go -C deploy/helm mod verify
-	cd deploy/helm && $(GOLANGCI) run --allow-serial-runners ./...
+LINT := $(GOLANGCI) run --allow-serial-runners
+MODULES := $(patsubst %/go.mod,%,$(wildcard */go.mod */*/go.mod */*/*/go.mod))
 
 .PHONY: lint
-lint: $(GOLANGCI) $(ACTIONLINT) ## every linter of .golangci.yaml on every module except deploy/helm, and actionlint on the workflows
+lint: $(GOLANGCI) $(ACTIONLINT) ## CI tier: check the workflows, and that the root module and the module test are tidy and pass .golangci.yaml
 	$(ACTIONLINT) .github/workflows/*.yml
 	$(GOLANGCI) config verify
-	for module in . test examples/postgres bench/peers deploy/kubernetes; do (cd $$module && $(GOLANGCI) run --allow-serial-runners ./...); done
-	for module in test/etcdserver test/etcdserver/*/; do (cd $$module && CGO_ENABLED=0 $(GOLANGCI) run --allow-serial-runners ./...); done
+	for module in . test; do (cd $$module && go mod tidy -diff && $(LINT) ./...); done
+
+# The other modules have large dependencies, and the simulations' build tag compiles the engine again.
+.PHONY: lint-others
+lint-others: $(GOLANGCI) ## release tier: the same for the simulations and the other modules, and the checksums of all dependencies
+	for module in . $(MODULES); do go -C $$module mod verify; done
+	for module in $(filter-out test,$(MODULES)); do (cd $$module && go mod tidy -diff && $(LINT) ./...); done
+	$(LINT) --build-tags belfrysim ./core/... ./backend/raft/...
+	cd test && $(LINT) --build-tags belfrysim ./sim ./migration
 
 GOLANGCI_PACKAGE := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 ACTIONLINT_PACKAGE := github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
@@ -248,15 +257,15 @@ fuzz: ## run each fuzz target for FUZZTIME (15s)
 
 .PHONY: simulate
 simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft clusters, DISPATCHSEEDS (16) task workloads, HEALTHYSEEDS (6) broken parts and SEEDS migrations
-	go test -C test -tags belfrysim -timeout 30m ./sim -skip '$(RELEASE_TESTS)|^Test(Dispatch|HealthyWork)$$' -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
-	go test -C test -tags belfrysim -timeout 30m ./sim -run '^TestDispatch$$' -seeds=$(DISPATCHSEEDS)
-	go test -C test -tags belfrysim -timeout 30m ./sim -run '^TestHealthyWork$$' -seeds=$(HEALTHYSEEDS)
-	go test -C test -tags belfrysim -timeout 30m ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -skip '$(RELEASE_TESTS)|^Test(Dispatch|HealthyWork)$$' -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -run '^TestDispatch$$' -seeds=$(DISPATCHSEEDS)
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -run '^TestHealthyWork$$' -seeds=$(HEALTHYSEEDS)
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
 
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
 	go test -tags belfrysim -vet=off $(HANG_TIMEOUT) ./core/... -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$'
-	go test -C test -tags belfrysim -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
 
 .PHONY: soak
 soak: ## simulate 1,000 clusters of each kind with long faults; takes about two hours
@@ -291,9 +300,8 @@ faults: ## inject the faults that match FAULTS (all) and update test/faults/READ
 	go test -C test -count=1 -timeout 90m -v ./faults -run '^TestRelease_Faults$$/./$(FAULTS)' -args -together 2 -table README.md
 
 # The etcd server and the other schedulers that the benchmark uses.
-ETCD_VERSION := $(shell sed -n 's|.*go.etcd.io/etcd/server/v3 ||p' test/etcdserver/go.mod)
-ETCD := $(CACHE)/etcd-bench-$(ETCD_VERSION)/etcd
-PEERS := bin/belfry-peers
+ETCD := bin/dev/etcd
+PEERS := bin/dev/belfry-peers
 
 BENCH_BACKENDS ?= redis-always,etcd:3,raft:3,redis
 BENCH_PEERS ?= gocron@redis-always,asynq@redis-always,river,go-quartz,asynq
@@ -312,15 +320,15 @@ bench: ## compare BENCH_BACKENDS and other schedulers (BENCH_PEERS); writes a re
 	@$(MAKE) --no-print-directory bench-tools; \
 	$(if $(findstring river,$(BENCH_PEERS)),./setup.sh --only postgresql;) \
 	limit=$(or $(BENCH_SECONDS),0); setup=$$((SECONDS < limit / 3 ? SECONDS : limit / 3)); \
-	BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) bin/belfry bench compare --start --backends $(BENCH_BACKENDS) --peers "$(BENCH_PEERS)" \
+	BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) $(BELFRY) bench compare --start --backends $(BENCH_BACKENDS) --peers "$(BENCH_PEERS)" \
 		--tasks $(BENCH_TASKS) $(COMPARE_FLAGS) --within $$((limit - setup))s --dir bin/bench; \
-	echo; echo "All results and notes: bin/bench/report.html"
+	echo; echo "All results and notes: $(BELFRY) bench report bin/bench/report.json"
 
 QUICK_BACKENDS ?= redis-always,etcd:3,raft:3
 
 .PHONY: bench-quick
 bench-quick: bench-servers ## compare Redis, etcd and Raft (QUICK_BACKENDS) in one table; takes two minutes after the build
-	@BELFRY_ETCD=$(ETCD) bin/belfry bench compare --start --backends $(QUICK_BACKENDS) --brief --dir bin/bench-quick \
+	@BELFRY_ETCD=$(ETCD) $(BELFRY) bench compare --start --backends $(QUICK_BACKENDS) --brief --dir bin/bench-quick \
 		--daily --arrival boundary --repeat 1 --warmup 1s --for 2s --limits 0s --tasks 10000 --task-workloads network=200
 
 TASKS_BACKENDS ?= redis,redis-aof,etcd:3,raft:3
@@ -340,7 +348,7 @@ without = $(subst $() ,$(comma),$(addsuffix $(3),$(filter-out $(1),$(subst $(com
 tasks-flags = $(filter-out $(addsuffix =%,$(subst =, ,$(TASKS_FLAGS))),$(1)) $(TASKS_FLAGS)
 
 NAMED_WORKLOADS = $(call without,mixed,$(TASKS_WORKLOADS),$(addprefix =,$(TASKS_SIZE)))
-COMPARE_TASKS = PATH="$(dir $(NATS)):$$PATH" BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) bin/belfry bench compare --start \
+COMPARE_TASKS = PATH="$(dir $(NATS)):$$PATH" BELFRY_ETCD=$(ETCD) BELFRY_PEERS=$(PEERS) $(BELFRY) bench compare --start \
 	--backends $(TASKS_BACKENDS) --repeat 0 --limits 0s
 
 .PHONY: bench-tasks
@@ -355,7 +363,7 @@ ifneq ($(NAMED_WORKLOADS),)
 endif
 
 $(NATS):
-	CGO_ENABLED=0 GOBIN=$(@D) go install github.com/nats-io/nats-server/v2@$(NATS_VERSION)
+	GOBIN=$(@D) go install github.com/nats-io/nats-server/v2@$(NATS_VERSION)
 
 SCALE_BACKEND ?= redis
 SCALE_JOBS ?= 1000000
@@ -378,37 +386,35 @@ AGAINST ?= HEAD
 bench-against: COMPARE_FLAGS ?= --jobs 25000 --for 3s --limits 500ms --find-ceiling --ceiling-arrival boundary --take-over --stall 2s
 bench-against: BENCH_SECONDS ?= 1140
 bench-against: bench-tools ## compare this tree with the revision AGAINST in alternating runs; writes a report to bin/bench-against
-	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; old="$(CURDIR)/bin/belfry-$(AGAINST)"; \
+	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; old="$(CURDIR)/$(BELFRY)-$(AGAINST)"; \
 	git archive $(AGAINST) | tar -x -C "$$dir"; \
-	CGO_ENABLED=0 go build -C "$$dir" -trimpath -ldflags "-s -w" -o "$$old" ./cli/belfry; \
-	BELFRY_ETCD=$(ETCD) bin/belfry bench compare --start --against "$$old" --backends $(BENCH_BACKENDS) \
+	go build -C "$$dir" -o "$$old" ./cli/belfry; \
+	BELFRY_ETCD=$(ETCD) $(BELFRY) bench compare --start --against "$$old" --backends $(BENCH_BACKENDS) \
 		$(COMPARE_FLAGS) --within $(BENCH_SECONDS)s --dir bin/bench-against
 
 .PHONY: bench-servers
-bench-servers: build $(ETCD)
+bench-servers: dev
+	go -C test/etcdserver build -o $(CURDIR)/$(ETCD) .
 	@./setup.sh --only redis-server
 
 .PHONY: bench-tools
 bench-tools: bench-servers ## build or install what the benchmark needs: belfry, etcd, redis-server and the other schedulers
-	CGO_ENABLED=0 go -C bench/peers build -trimpath -o $(CURDIR)/$(PEERS) .
-
-$(ETCD):
-	CGO_ENABLED=0 go -C test/etcdserver build -trimpath -o $@ .
+	go -C bench/peers build -o $(CURDIR)/$(PEERS) .
 
 BENCH_BACKEND ?= redis
 BENCH_FLAGS ?= --pods 4 --jobs 1000 --every 1s --for 30s
 
 .PHONY: bench-one
-bench-one: build ## four pods and 1,000 triggers a second on BENCH_BACKEND (redis; etcd, raft, memory), with BENCH_FLAGS
-	bin/belfry bench --backend $(BENCH_BACKEND) $(BENCH_FLAGS)
+bench-one: dev ## four pods and 1,000 triggers a second on BENCH_BACKEND (redis; etcd, raft, memory), with BENCH_FLAGS
+	$(BELFRY) bench --backend $(BENCH_BACKEND) $(BENCH_FLAGS)
 
 .PHONY: bench-idle
-bench-idle: build ## measure the idle cost of three pods with 1,000 jobs on BENCH_BACKEND
-	bin/belfry bench --start --backend $(BENCH_BACKEND) --pods 3 --jobs 1000 --for 1s --idle 30s
+bench-idle: dev ## measure the idle cost of three pods with 1,000 jobs on BENCH_BACKEND
+	$(BELFRY) bench --start --backend $(BENCH_BACKEND) --pods 3 --jobs 1000 --for 1s --idle 30s
 
 .PHONY: bench-pages
-bench-pages: build ## measure the cost of 50 open dashboard pages with 10,000 jobs and 1,000 triggers a second on BENCH_BACKEND
-	bin/belfry bench --start --backend $(BENCH_BACKEND) --pods 4 --jobs 10000 --every 10s --spread --for 1m --pages 50
+bench-pages: dev ## measure the cost of 50 open dashboard pages with 10,000 jobs and 1,000 triggers a second on BENCH_BACKEND
+	$(BELFRY) bench --start --backend $(BENCH_BACKEND) --pods 4 --jobs 10000 --every 10s --spread --for 1m --pages 50
 
 PEERS_FLAGS ?= --pods 4 --jobs 1000 --every 1s --for 10s
 
@@ -418,7 +424,7 @@ bench-peers: ## run the benchmark workload on other Go schedulers, with PEERS_FL
 
 .PHONY: test-peers
 test-peers: ## release tier: the benchmark module for other schedulers
-	cd bench/peers && go vet ./... && go test -shuffle=on $(HANG_TIMEOUT) ./...
+	cd bench/peers && go test -vet=off -shuffle=on $(HANG_TIMEOUT) ./...
 
 .PHONY: microbench
 microbench: ## benchmark the hot functions and the Redis script, with allocation counts

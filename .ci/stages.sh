@@ -2,24 +2,20 @@
 # The functions that .ci/run and .ci/release share. Both scripts stop at the first stage that fails,
 # after any parallel stages have ended. No stage is retried.
 
-# shellcheck disable=SC2034 # both scripts use it
-readonly etcd_modules=(test/etcdserver test/etcdserver/*/)
-
 current="start"
 ended() { (($1 == 0)) || printf '\nci: stage %s: exit %d\n' "$current" "$1" >&2; }
 trap 'ended $?' EXIT
 
 die() { printf 'ci: %s\n' "$*" >&2; exit 1; }
 
-# stage NAME COMMAND... runs one stage and prints how long it took. The command must not be part of
-# a condition, because that would turn off `set -e` inside it.
+# stage NAME COMMAND... runs one stage and prints how long it took. The CPU time leaves out containers.
+# The command must not be part of a condition, because that would turn off `set -e` inside it.
 stage() {
-	local begin=$SECONDS
+	local TIMEFORMAT="ci: $1 took %0R s, with %0U s of user and %0S s of system CPU time"
 	current=$1
 	shift
 	printf '\nci: %s\n' "$current"
-	"$@"
-	printf 'ci: %s took %d s\n' "$current" $((SECONDS - begin))
+	time "$@"
 }
 
 # in_parallel LANE... runs the named functions at the same time, and prints the output of each in one piece.
@@ -58,13 +54,6 @@ engine() {
 		done
 	fi
 	docker version --format 'Docker Engine {{ .Server.Version }}' || die "no Docker Engine, and none could be started"
-}
-
-# images builds the images of the container tests. It must end before the test lanes start, for the
-# reason that compose/build.sh gives.
-images() {
-	stage engine engine
-	stage images compose/build.sh redis etcd raft
 }
 
 # target NAME ARGS... runs a target of the Makefile as a stage.

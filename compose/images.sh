@@ -8,7 +8,8 @@
 # Existing images are kept, and missing images are pulled. If a pull fails, the script builds a
 # substitute image with the same tag. It takes Debian from apt's mirror, the Go toolchain from the
 # host, Redis from Debian's packages, and etcd from its Go module. Substitute images have the label
-# io.belfry.standin. Set BELFRY_STANDINS=1 to build them without trying a registry first.
+# io.belfry.standin. Set BELFRY_STANDINS=1 to build them without trying a registry first. With
+# BELFRY_BINARY (see build.sh), the Go image is left out.
 #
 # Building the substitutes requires root on a Debian-based host, except for etcd, which needs only
 # Go. It takes about four minutes and 750 MB.
@@ -36,7 +37,8 @@ label_of() { docker image inspect --format "{{ index .Config.Labels \"$label\" }
 wanted() {
 	local file=compose/$1.yml
 	[[ -f $file ]] || die "no compose file for backend $1"
-	sed -nE 's/^FROM ([^ ]+).*/\1/p' Dockerfile | sort
+	sed -nE 's/^FROM ([^ ]+)$/\1/p' Dockerfile
+	[[ -n ${BELFRY_BINARY:-} ]] || sed -nE 's/^FROM ([^ ]+) AS build$/\1/p' Dockerfile
 	# Images with a variable in their name are built locally, not pulled.
 	sed -nE 's/^ +image: ([^$ ]+)( .*)?$/\1/p' "$file" | sort -u
 }
@@ -136,16 +138,20 @@ make_redis() {
 }
 
 # make_etcd builds etcd and etcdctl from the modules that the backend tests use. Their version must
-# match the image tag. Like the official image, the result has no shell.
+# match the image tag. Like the official image, the result has no shell. The build has the default
+# flags, so that it shares compiled packages with the tests, and may need the host's C library.
 make_etcd() {
-	local module=test/etcdserver bin=$work/etcd/usr/local/bin version
+	local module=test/etcdserver bin=$work/etcd/usr/local/bin version library
 	version=$(go -C $module list -m -f '{{ .Version }}' go.etcd.io/etcd/server/v3) || die "go list in $module failed; see the output above"
 	[[ $1 == *:"$version" ]] || die "$1 does not match etcd $version in $module; use the same version in both"
 	mkdir -p "$bin"
-	progress "images: building etcd $version (1 to 2 minutes)" env CGO_ENABLED=0 \
+	progress "images: building etcd $version (1 to 2 minutes)" \
 		go -C $module build -v -ldflags '-s -w' -o "$bin/" go.etcd.io/etcd/server/v3 go.etcd.io/etcd/etcdctl/v3 || die "building etcd failed; see the output above"
 	mv "$bin/server" "$bin/etcd"
-	tar -C "$work/etcd" --owner=0 --group=0 --numeric-owner -c usr | docker import \
+	for library in $(ldd "$bin/etcd" 2>/dev/null | grep -o '/[^ ]*'); do
+		install -D "$library" "$work/etcd$library"
+	done
+	tar -C "$work/etcd" --owner=0 --group=0 --numeric-owner -c . | docker import \
 		--change "LABEL $label=$version" --change 'ENV PATH=/usr/local/bin' \
 		--change 'CMD ["/usr/local/bin/etcd"]' --change 'EXPOSE 2379 2380' - "$1" >/dev/null
 }

@@ -3,9 +3,7 @@
 #
 #   compose/test.sh redis     or etcd, or raft
 #
-# Environment:
-#   COMPOSE              the Compose command; default: `docker compose` if available, otherwise `docker-compose`
-#   BELFRY_BUILD_FLAGS   flags for `compose build`, such as --no-cache
+# build.sh lists the environment variables.
 #
 # The test uses its own Compose project, image tag and volumes, and removes everything except the
 # image afterwards. It waits for conditions instead of fixed times, so it tolerates a busy machine,
@@ -253,7 +251,9 @@ first_run() {
 # pods exit by themselves, after a grace period that leaves time for late runs.
 second_run() {
 	local -x BELFRY_POD_FLAGS="--wait ${limit}s --settle 10s"
-	step "up with five replicas of scheduler-1" compose up --build -d --scale scheduler-1=5
+	local build=--build
+	[[ -z ${BELFRY_BINARY:-} ]] || build=--no-build
+	step "up with five replicas of scheduler-1" compose up "$build" -d --scale scheduler-1=5
 	await_pods 8
 	analyze "report for eight pods" run --rm analyzer
 	local n

@@ -71,7 +71,7 @@ func buildEtcd(module string) (string, error) {
 	}
 	return proctest.MakeOnce(dir, "etcd", func(path string) error {
 		cmd := exec.Command("go", "build", "-C", src, "-o", path, ".")
-		cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0")
+		cmd.Env = append(os.Environ(), "GOWORK=off")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("build etcd in %s: %w\n%s", src, err, out)
 		}

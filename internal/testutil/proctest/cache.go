@@ -20,17 +20,11 @@ func MakeOnce(dir, name string, build func(path string) error) (string, error) {
 		return "", err
 	}
 	dir = filepath.Join(cache, "belfry", dir)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", err
-	}
-	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	lock, err := lockDir(dir)
 	if err != nil {
 		return "", err
 	}
-	defer lock.Close() //nolint:errcheck // the file is empty, and closing it releases the lock
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
-	}
+	defer lock.Close() //nolint:errcheck // the file is empty
 	path := filepath.Join(dir, name)
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return path, err
@@ -42,6 +36,22 @@ func MakeOnce(dir, name string, build func(path string) error) (string, error) {
 		return "", err
 	}
 	return path, os.Rename(path+".new", path)
+}
+
+// lockDir creates dir if necessary, and locks it against other test processes until the returned file
+// is closed.
+func lockDir(dir string) (*os.File, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", lock.Name(), err), lock.Close())
+	}
+	return lock, nil
 }
 
 // ModuleRoot returns the root directory of the belfry module.

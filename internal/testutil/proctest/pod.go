@@ -3,7 +3,6 @@ package proctest
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -12,35 +11,6 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/timing"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
-
-// BuildBelfry builds the belfry binary in a temporary directory and returns its path.
-func BuildBelfry(t testing.TB) string {
-	t.Helper()
-	return build(t, "cli/belfry")
-}
-
-// BuildFaultPod builds test/faultpod and returns its path. [StartPod] accepts it in place of the
-// belfry binary.
-func BuildFaultPod(t testing.TB) string {
-	t.Helper()
-	return build(t, "test/faultpod")
-}
-
-func build(t testing.TB, pkg string) string {
-	t.Helper()
-	SkipIfShort(t, "builds "+pkg)
-	bin := filepath.Join(t.TempDir(), filepath.Base(pkg))
-	root, err := ModuleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	// The build runs in the package's directory, so it uses the module that contains the package.
-	out, err := exec.Command("go", "build", "-C", filepath.Join(root, pkg), "-o", bin, ".").CombinedOutput()
-	if err != nil {
-		t.Fatalf("build %s: %v\n%s", pkg, err, out)
-	}
-	return bin
-}
 
 // A Pod is a belfry process started by a test. Its methods must be called from the test's
 // goroutine.

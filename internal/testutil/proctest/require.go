@@ -11,9 +11,6 @@ import (
 // completes the sentence "The test ...".
 func SkipIfShort(t testing.TB, reason string) {
 	t.Helper()
-	if strings.HasPrefix(t.Name(), "TestHeavy_") {
-		t.Fatal("the CI tier runs a heavy test only with -short, and would skip this one; start its name with Test or TestRelease_")
-	}
 	if testing.Short() {
 		t.Skipf("-short: the test %s; run it without -short", reason)
 	}
