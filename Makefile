@@ -134,10 +134,6 @@ test: setup dev $(GOTESTSUM) ## the engine, the stores on real Redis, etcd and R
 test-others: setup $(GOTESTSUM) ## CI tier: the other packages of the root module, such as the CLI; RACE=1 adds the race detector
 	$(call usual-tests,$(filter-out $(MAIN),$(call tested,./...)))
 
-.PHONY: test-heavy
-test-heavy: $(GOTESTSUM) ## CI tier: the tests that take seconds of CPU time each
-	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -p 2 $(call packages-with,.,TestHeavy_)
-
 .PHONY: test-system
 test-system: setup $(GOTESTSUM) ## CI tier: the module test, such as the manual's examples, the browser and the stored data of all releases
 	@$(test-env); cd test; $(RUN_TESTS) $(USUAL_TESTS) -p 2 ./...
@@ -150,6 +146,10 @@ test-release: ## the whole release tier; needs root and a Docker Engine
 test-race: $(GOTESTSUM) ## release tier: the race detector on the tests of the root module that the CI tier runs without it
 	@./setup.sh --race
 	@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -race -p 2 -timeout 60m $(filter-out $(CONCURRENT),$(call tested,./...))
+
+.PHONY: test-heavy
+test-heavy: $(GOTESTSUM) ## release tier: the long tests in one process, with the race detector
+	@./setup.sh --race
 	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -race -p 2 -timeout 90m $(call packages-with,.,TestHeavy_)
 
 # This test only measures memory, so it runs with the other tests of large sizes.
