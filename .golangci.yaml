@@ -5,6 +5,8 @@ version: "2"
 linters:
   default: all
   disable:
+    - arangolint # for a library that belfry does not use
+    - clickhouselint # same as arangolint
     - contextcheck # cannot follow function values; forbidigo already forbids new root contexts
     - cyclop # gocognit and nestif already limit complexity
     - depguard # imports_test.go enforces the import rules
@@ -14,6 +16,7 @@ linters:
     - exhaustruct # deprecated; replaced by exhaustruct_v5
     - exhaustruct_v5 # omitted fields default to their zero values
     - funcorder # declarations are ordered by topic, not by visibility
+    - ginkgolinter # same as arangolint
     - gochecksumtype # the code has no sum types
     - goconst # field names are easier to read as literals
     - gocyclo # gocognit and nestif already limit complexity
@@ -21,6 +24,7 @@ linters:
     - gomodguard # deprecated; replaced by gomodguard_v2
     - gomodguard_v2 # imports_test.go enforces the import rules
     - goprintffuncname # go vet detects printf wrappers regardless of their names
+    - gosec # reports bounded conversions, and the files and programs that the user names
     - ireturn # openers return the Store interface by design
     - lll # long lines are allowed, for example for table rows and URLs
     - maintidx # gocognit and nestif already limit complexity
@@ -32,12 +36,15 @@ linters:
     - prealloc # preallocate only where a measurement justifies it
     - recvcheck # decoding methods need a pointer receiver, and the others use a value
     - tagliatelle # the field names in the wire formats are fixed
+    - testifylint # same as arangolint
     - testpackage # tests call unexported functions directly
     - unqueryvet # the main module contains no SQL
     - varnamelen # short names in short scopes are idiomatic
     - whitespace # style preference
+    - wrapcheck # an error is wrapped once, where there is context to add
     - wsl # deprecated; replaced by wsl_v5
     - wsl_v5 # style preference
+    - zerologlint # same as arangolint
 
   settings:
     errcheck:
@@ -77,10 +84,6 @@ linters:
         - rangeValCopy # same as hugeParam
     gomoddirectives:
       replace-local: true # nested modules build against this checkout
-    gosec:
-      excludes:
-        - G304 # reading files named by the user is intended
-        - G404 # jitter does not need cryptographic randomness
     govet:
       enable-all: true
       disable:
@@ -116,20 +119,6 @@ linters:
         name: false # a testing.TB may be named t
       test:
         begin: false # a callback that contains the test body is not a helper
-    wrapcheck:
-      extra-ignore-sigs:
-        - .Err( # context errors are returned unwrapped
-        - context.Cause( # same as .Err
-        - os.NewSyscallError( # wraps the error with the name of the call
-        - json.Marshal( # called from MarshalJSON methods, whose errors encoding/json already wraps
-      ignore-interface-regexps:
-        - go-redis/v9\.Pipeliner$ # see the go-redis entry below
-        - etcd/client/v3\.[A-Za-z]+$ # see the etcd entry below
-        - etcdserverpb\.[A-Za-z]+Client$ # see the etcd entry below
-      ignore-package-globs:
-        - github.com/belfry-io/belfry/*
-        - github.com/redis/go-redis/* # backend/redis wraps each error once, in the Store method
-        - go.etcd.io/etcd/* # backend/etcd wraps each error once, in the Store method
 
   exclusions:
     warn-unused: false
@@ -158,12 +147,10 @@ linters:
           - gosmopolitan # tests use non-Latin names on purpose
           - gochecknoglobals # test tables are globals
           - goconst # expected values are written as literals
-          - gosec # tests use only their own files and commands
           - noctx # tests use only their own servers and commands
           - perfsprint # formatting speed does not matter in tests
           - revive # test helpers take Boolean flags
           - unparam # helpers may always receive the same argument
-          - wrapcheck # tests print errors directly
       - path: _test\.go$
         linters: [nolintlint]
         text: is unused for linter # tests may have directives for linters that are excluded above
@@ -178,14 +165,11 @@ linters:
         linters:
           - errcheck # examples ignore errors from deferred Close calls
           - sloglint # key-value pairs are more familiar to readers
-          - wrapcheck # error wrapping would distract from the example
       - path: ^(backend/backendtest|backend/raft/internal/testutil|belfrytest|core/internal/clustertest|internal/testutil|test)/
         linters:
           - forbidigo # test helpers create root contexts and sleep under synctest
           - gochecknoglobals # tables of test cases are globals
-          - gosec # helpers run programs that they have located themselves
           - noctx # helpers stop their own processes
-          - wrapcheck # the calling test adds the context
       - linters: [gochecknoglobals]
         source: "(errors\\.New|go:embed|fs\\.FS|regexp\\.MustCompile)" # sentinel errors, embedded files and regexps are effectively constants
 
