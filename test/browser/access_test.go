@@ -58,9 +58,9 @@ func (v *visitor) accessibilityProblems() []string {
 	return append(v.unnamedControls(), evaluate[[]string](v, accessScript)...)
 }
 
-// TestDashboardAccessibility checks accessible names, text contrast and focus indicators on every
+// TestRelease_DashboardAccessibility checks accessible names, text contrast and focus indicators on every
 // page. Contrast and focus are checked in both light and dark mode.
-func TestDashboardAccessibility(t *testing.T) {
+func TestRelease_DashboardAccessibility(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Check: func(context.Context) ([]core.Finding, error) {
 		return []core.Finding{{Problem: "it could be better", Remedy: "fix it"}}, nil
@@ -109,9 +109,9 @@ func TestDashboardAccessibility(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestAccessibilityChecksFindProblems checks that the accessibility checks detect deliberately
+// TestRelease_AccessibilityChecksFindProblems checks that the accessibility checks detect deliberately
 // inserted problems.
-func TestAccessibilityChecksFindProblems(t *testing.T) {
+func TestRelease_AccessibilityChecksFindProblems(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.do("an empty page", desktop(), navigate(v.base+"#/new"), see("Schedule"))

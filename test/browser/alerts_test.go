@@ -22,7 +22,7 @@ func (v *visitor) hasNoTerminalText() {
 	}
 }
 
-func TestAlertsLinkToTheirRemedies(t *testing.T) {
+func TestRelease_AlertsLinkToTheirRemedies(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	orders, stock := hourly("shop/orders", "work"), hourly("stock", "bad")
@@ -66,7 +66,7 @@ func TestAlertsLinkToTheirRemedies(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestAdviceRendersParts(t *testing.T) {
+func TestRelease_AdviceRendersParts(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.do("load the page", navigate(v.base), wait(`localStorage.belfryZone = "UTC"`))

@@ -30,7 +30,7 @@ func (a oneRunArchive) Outcomes(_ context.Context, q archive.OutcomeQuery) iter.
 	}
 }
 
-func TestJobPageExplainsAnArchivedRun(t *testing.T) {
+func TestRelease_JobPageExplainsAnArchivedRun(t *testing.T) {
 	t.Parallel()
 	fire := time.Now().UTC().Add(-48 * time.Hour).Truncate(time.Hour)
 	v := newVisitor(t, web.Options{Archive: oneRunArchive{outcome: core.Outcome{

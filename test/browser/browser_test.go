@@ -240,8 +240,8 @@ func TestDashboardShowsLiveOutput(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestDashboardKeyboardShortcuts operates the dashboard without a mouse.
-func TestDashboardKeyboardShortcuts(t *testing.T) {
+// TestRelease_DashboardKeyboardShortcuts operates the dashboard without a mouse.
+func TestRelease_DashboardKeyboardShortcuts(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(hourly("mail/digest", "work"), hourly("mail/bounces", "bad"))
@@ -268,7 +268,7 @@ func TestDashboardAsksForTheToken(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestSignInLink(t *testing.T) {
+func TestRelease_SignInLink(t *testing.T) {
 	v := newVisitor(t, web.Options{Token: "a-long-token"})
 	v.put(hourly("a", "work"))
 	// The page replaces its address without an event, for which navigate would wait.

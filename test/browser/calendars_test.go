@@ -15,8 +15,8 @@ import (
 const holidays = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:x\r\nBEGIN:VEVENT\r\nUID:1\r\nDTSTAMP:20260101T000000Z\r\nDTSTART;VALUE=DATE:21891225\r\n" +
 	"SUMMARY:Christmas\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"
 
-// TestCalendarImport creates a calendar from a file and then adds dates manually.
-func TestCalendarImport(t *testing.T) {
+// TestRelease_CalendarImport creates a calendar from a file and then adds dates manually.
+func TestRelease_CalendarImport(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	file := filepath.Join(t.TempDir(), "holidays.ics")

@@ -8,8 +8,8 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-// TestDialogSubmitsOnce clicks "Run now" again while the first request is in flight.
-func TestDialogSubmitsOnce(t *testing.T) {
+// TestRelease_DialogSubmitsOnce clicks "Run now" again while the first request is in flight.
+func TestRelease_DialogSubmitsOnce(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "pay", Handler: "work", Schedule: core.Manual(), Overlap: core.OverlapAllow})
@@ -32,8 +32,8 @@ func TestDialogSubmitsOnce(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestBulkRunRetriesOnlyFailedJobs submits a bulk "Run now" again after it has failed for one job.
-func TestBulkRunRetriesOnlyFailedJobs(t *testing.T) {
+// TestRelease_BulkRunRetriesOnlyFailedJobs submits a bulk "Run now" again after it has failed for one job.
+func TestRelease_BulkRunRetriesOnlyFailedJobs(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	a, b := core.Job{ID: "a", Handler: "work", Schedule: core.Manual()}, core.Job{ID: "b", Handler: "work", Schedule: core.Manual()}

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-func TestRunFormNamesDownstreamJobs(t *testing.T) {
+func TestRelease_RunFormNamesDownstreamJobs(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Trust: nobody})
 	manual := func(id string) core.Job { return core.Job{ID: id, Handler: "work", Schedule: core.Manual()} }

@@ -58,7 +58,7 @@ func runSucceeded() step {
 	return wait(`document.querySelector(".why h2")?.textContent.endsWith("done")`)
 }
 
-func TestDurationChart(t *testing.T) {
+func TestRelease_DurationChart(t *testing.T) {
 	t.Parallel()
 	history := &slowingHistory{note: "some outcomes may be missing"}
 	v := newVisitor(t, web.Options{Archive: history})
@@ -90,7 +90,7 @@ func TestDurationChart(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestDurationChartWithoutArchive(t *testing.T) {
+func TestRelease_DurationChartWithoutArchive(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(hourly("a", "work"), hourly("b", "work"))
@@ -101,8 +101,8 @@ func TestDurationChartWithoutArchive(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestDurationChartReadsTheArchive has more runs than the store keeps.
-func TestDurationChartReadsTheArchive(t *testing.T) {
+// TestRelease_DurationChartReadsTheArchive has more runs than the store keeps.
+func TestRelease_DurationChartReadsTheArchive(t *testing.T) {
 	t.Parallel()
 	v := visitArchive(t, 25, 1)
 	v.do("the chart", desktop(), navigate(v.base+"#/jobs/team~export"), see("25 successful runs."))

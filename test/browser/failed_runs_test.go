@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-func TestFailedCustomRunsCanBeDismissed(t *testing.T) {
+func TestRelease_FailedCustomRunsCanBeDismissed(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	job := core.Job{ID: "invoices", Handler: "bad", Schedule: core.Cron("0 0 29 2 *", "UTC"), Params: []core.Param{{Name: "customer", Default: "all"}}}
@@ -27,7 +27,7 @@ func TestFailedCustomRunsCanBeDismissed(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestFailedBackfillIsRepeatedForItsOwnTime(t *testing.T) {
+func TestRelease_FailedBackfillIsRepeatedForItsOwnTime(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "invoices", Handler: "bad", Schedule: core.Cron("0 0 29 2 *", "UTC")})

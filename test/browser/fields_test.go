@@ -28,9 +28,9 @@ func (v *visitor) definition(id string) string {
 	return string(text)
 }
 
-// TestFormHasEveryField checks that the form has an input for every job field, and that saving
+// TestRelease_FormHasEveryField checks that the form has an input for every job field, and that saving
 // changes only the edited fields.
-func TestFormHasEveryField(t *testing.T) {
+func TestRelease_FormHasEveryField(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	if _, err := v.s.PutCalendar(t.Context(), core.Calendar{Name: "de", Days: []core.DayOff{{Day: core.DayOf(2190, time.January, 1)}}}); err != nil {
@@ -66,9 +66,9 @@ func TestFormHasEveryField(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestFormCompletesNames checks the suggestions for jobs, groups and calendars, including after a
+// TestRelease_FormCompletesNames checks the suggestions for jobs, groups and calendars, including after a
 // comma.
-func TestFormCompletesNames(t *testing.T) {
+func TestRelease_FormCompletesNames(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	if _, err := v.s.PutCalendar(t.Context(), core.Calendar{Name: "de", Days: []core.DayOff{{Day: core.DayOf(2190, time.January, 1)}}}); err != nil {
@@ -88,7 +88,7 @@ func TestFormCompletesNames(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestFormKeepsTheOptionsOfATask(t *testing.T) {
+func TestRelease_FormKeepsTheOptionsOfATask(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	task := core.Task{Handler: "work", ID: "1", At: time.Now().Add(time.Hour), Group: "g", Ordered: true, Discard: true}

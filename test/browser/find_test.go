@@ -26,7 +26,7 @@ func (v *visitor) checkLayout(name string) {
 	v.fitsPhones(name)
 }
 
-func TestRunsPage(t *testing.T) {
+func TestRelease_RunsPage(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	invoices := hourly("billing/invoices", "work")
@@ -48,7 +48,7 @@ func TestRunsPage(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestFindTasks(t *testing.T) {
+func TestRelease_FindTasks(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	tasks := []core.Task{{Handler: "work", ID: "web/mail-1"}, {Handler: "colored", ID: "1", AtMostOnce: true}}

@@ -33,9 +33,9 @@ func (v *visitor) stored(id string) (schedule, handler, payload string) {
 	return j.Schedule.String(), j.Handler, string(j.Payload.Bytes())
 }
 
-// TestFormSendsWhatIsTyped checks that the form saves the current schedule, not the one that was
+// TestRelease_FormSendsWhatIsTyped checks that the form saves the current schedule, not the one that was
 // last previewed.
-func TestFormSendsWhatIsTyped(t *testing.T) {
+func TestRelease_FormSendsWhatIsTyped(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.do("a new job", desktop(), navigate(v.base+"#/new"), see("Action"))
@@ -61,9 +61,9 @@ func TestFormSendsWhatIsTyped(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestFormBuiltInHandlers checks that the command, URL and message fields are converted to the
+// TestRelease_FormBuiltInHandlers checks that the command, URL and message fields are converted to the
 // correct payloads.
-func TestFormBuiltInHandlers(t *testing.T) {
+func TestRelease_FormBuiltInHandlers(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{CheckJob: func(j *core.Job) error {
 		if strings.Contains(string(j.Payload.Bytes()), "nonsense") {
@@ -99,9 +99,9 @@ func TestFormBuiltInHandlers(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestFailedRunIsRerun edits a failed job and reruns it, and checks that the page switches to the
+// TestRelease_FailedRunIsRerun edits a failed job and reruns it, and checks that the page switches to the
 // new run.
-func TestFailedRunIsRerun(t *testing.T) {
+func TestRelease_FailedRunIsRerun(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	now, err := v.s.Now(t.Context())
@@ -123,9 +123,9 @@ func TestFailedRunIsRerun(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestFormIgnoresLateResponse opens the form of job a and then the form of job b. The response for a
+// TestRelease_FormIgnoresLateResponse opens the form of job a and then the form of job b. The response for a
 // arrives last, and must not replace the form of b.
-func TestFormIgnoresLateResponse(t *testing.T) {
+func TestRelease_FormIgnoresLateResponse(t *testing.T) {
 	t.Parallel()
 	for name, deleted := range map[string]bool{"definition": false, "error": true} {
 		t.Run(name, func(t *testing.T) {

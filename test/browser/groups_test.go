@@ -12,8 +12,8 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-// TestControlATenant finds the largest group, throttles, holds and releases it, and limits its queue.
-func TestControlATenant(t *testing.T) {
+// TestRelease_ControlATenant finds the largest group, throttles, holds and releases it, and limits its queue.
+func TestRelease_ControlATenant(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	tasks := slices.Repeat([]core.Task{{Handler: "long", Group: "tenant/acme", GroupLimit: 3}}, 40)
@@ -50,7 +50,7 @@ func TestControlATenant(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestThrottleWarnsOfALiftedQuota(t *testing.T) {
+func TestRelease_ThrottleWarnsOfALiftedQuota(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	task := core.Task{Handler: "work", Group: "acme", GroupRate: core.Rate{Starts: 2, Per: time.Hour}}

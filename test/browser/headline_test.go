@@ -29,7 +29,7 @@ func (v *visitor) runNow(id string) {
 	}
 }
 
-func TestHeadlineNamesAFailingJob(t *testing.T) {
+func TestRelease_HeadlineNamesAFailingJob(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	soon := core.Every(20 * time.Minute).From(time.Now().Add(15 * time.Minute).Truncate(time.Minute))
@@ -61,7 +61,7 @@ func (s *storeWithFinding) Check(context.Context) ([]core.Finding, error) {
 	return []core.Finding{s.finding}, nil
 }
 
-func TestHeadlineNamesADeadVoter(t *testing.T) {
+func TestRelease_HeadlineNamesADeadVoter(t *testing.T) {
 	t.Parallel()
 	dead := core.Finding{Topic: core.TopicMembers, Setting: "member b", Problem: "the member has been unreachable for 2m0s", Remedy: "restart its pod"}
 	v := visit(t, &storeWithFinding{Store: memory.New(), finding: dead}, web.Options{})
@@ -72,7 +72,7 @@ func TestHeadlineNamesADeadVoter(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestHeadlineIgnoresAdviceAboutASetting(t *testing.T) {
+func TestRelease_HeadlineIgnoresAdviceAboutASetting(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	sales, stock := hourly("sales", "work"), hourly("stock", "work")

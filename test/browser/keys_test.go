@@ -27,8 +27,8 @@ func tabTo(selector string) step {
 	}
 }
 
-// TestCreateJobWithKeyboard creates and runs a job using only Tab, Enter and typed text.
-func TestCreateJobWithKeyboard(t *testing.T) {
+// TestRelease_CreateJobWithKeyboard creates and runs a job using only Tab, Enter and typed text.
+func TestRelease_CreateJobWithKeyboard(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.do("the first page", desktop(), navigate(v.base), see("No jobs yet"), tabTo(`[href="#/new"]`), chromedp.KeyEvent(kb.Enter), see("Action"))

@@ -19,8 +19,8 @@ import (
 )
 
 var (
-	fleetSize  = flag.Int("fleet", 12_000, "number of jobs in TestLargeFleet; at least 12,000")
-	fleetRedis = flag.Bool("fleet-redis", false, "start a Redis server for TestLargeFleet instead of using the memory store")
+	fleetSize  = flag.Int("fleet", 12_000, "number of jobs in TestRelease_LargeFleet; at least 12,000")
+	fleetRedis = flag.Bool("fleet-redis", false, "start a Redis server for TestRelease_LargeFleet instead of using the memory store")
 )
 
 func fleetStore(t *testing.T) core.Store {
@@ -51,9 +51,9 @@ func (v *visitor) awaitCensus(jobs int) {
 	waitfor.Success(v.t, "the jobs have been counted", counted)
 }
 
-// TestLargeFleet finds a job, opens it and lists the failing jobs in a cluster with more jobs than
+// TestRelease_LargeFleet finds a job, opens it and lists the failing jobs in a cluster with more jobs than
 // a survey holds. It logs how long some requests take.
-func TestLargeFleet(t *testing.T) {
+func TestRelease_LargeFleet(t *testing.T) {
 	t.Parallel()
 	v, n := visit(t, fleetStore(t), web.Options{}), *fleetSize
 	id := func(i int) string { return fmt.Sprintf("user-%08d", i) }

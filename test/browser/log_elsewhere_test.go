@@ -31,7 +31,7 @@ func (*farArchive) Outcomes(context.Context, archive.OutcomeQuery) iter.Seq2[cor
 	return func(func(core.Outcome, error) bool) {}
 }
 
-func TestLogPageLinksToAnotherMachine(t *testing.T) {
+func TestRelease_LogPageLinksToAnotherMachine(t *testing.T) {
 	t.Parallel()
 	other, archived := visitRuns(t, 1, func(out io.Writer) { fmt.Fprintln(out, "the whole log") })
 	archived()

@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-func TestLogPageFollowsRedrawnLines(t *testing.T) {
+func TestRelease_LogPageFollowsRedrawnLines(t *testing.T) {
 	t.Parallel()
 	frame := func(state string) string {
 		var b strings.Builder

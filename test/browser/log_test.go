@@ -109,8 +109,8 @@ func visitWatchedRuns(t *testing.T, runs int, watched *watchedArchive, write fun
 	return v, pod.Wait
 }
 
-// TestArchivedRunsHavePages follows the link to the next page, and then the browser's Back button.
-func TestArchivedRunsHavePages(t *testing.T) {
+// TestRelease_ArchivedRunsHavePages follows the link to the next page, and then the browser's Back button.
+func TestRelease_ArchivedRunsHavePages(t *testing.T) {
 	t.Parallel()
 	v := visitArchive(t, 57, 1)
 	rows := func(n int) step { return wait(fmt.Sprintf(`document.querySelectorAll(".needs li").length === %d`, n)) }
@@ -121,8 +121,8 @@ func TestArchivedRunsHavePages(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestLogPage pages through a 5 MB log, goes to a line, searches the log and downloads it.
-func TestLogPage(t *testing.T) {
+// TestRelease_LogPage pages through a 5 MB log, goes to a line, searches the log and downloads it.
+func TestRelease_LogPage(t *testing.T) {
 	t.Parallel()
 	v := visitArchive(t, 1, 100_000)
 	v.do("the tail", desktop(), navigate(v.base+"#/jobs/team~export"), see("last 16 KiB of 5.0 MB"), click(`a[href^="#/log/"]`))
@@ -173,8 +173,8 @@ const lowestContrast = `{
 	}));
 }`
 
-// TestLogSearchFindsColoredError finds an error behind a progress bar, on a desktop and on a phone.
-func TestLogSearchFindsColoredError(t *testing.T) {
+// TestRelease_LogSearchFindsColoredError finds an error behind a progress bar, on a desktop and on a phone.
+func TestRelease_LogSearchFindsColoredError(t *testing.T) {
 	t.Parallel()
 	v, archived := visitRuns(t, 1, colorfulOutput)
 	archived()
@@ -204,9 +204,9 @@ func TestLogSearchFindsColoredError(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestLogPageFollows checks that new lines appear without disturbing a reader who has scrolled up and
+// TestRelease_LogPageFollows checks that new lines appear without disturbing a reader who has scrolled up and
 // typed a search.
-func TestLogPageFollows(t *testing.T) {
+func TestRelease_LogPageFollows(t *testing.T) {
 	t.Parallel()
 	parts := make(chan string, 1)
 	v, _ := visitRuns(t, 1, func(out io.Writer) {
@@ -233,9 +233,9 @@ func TestLogPageFollows(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestFirstPageOfARunningLogLearnsOfItsEnd also checks that a poll reads no lines that the page does
+// TestRelease_FirstPageOfARunningLogLearnsOfItsEnd also checks that a poll reads no lines that the page does
 // not need.
-func TestFirstPageOfARunningLogLearnsOfItsEnd(t *testing.T) {
+func TestRelease_FirstPageOfARunningLogLearnsOfItsEnd(t *testing.T) {
 	t.Parallel()
 	ended := make(chan struct{})
 	end := sync.OnceFunc(func() { close(ended) })
@@ -259,8 +259,8 @@ func TestFirstPageOfARunningLogLearnsOfItsEnd(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestLogPageWaitsForTheUpload opens the log of a run that has ended before its output is archived.
-func TestLogPageWaitsForTheUpload(t *testing.T) {
+// TestRelease_LogPageWaitsForTheUpload opens the log of a run that has ended before its output is archived.
+func TestRelease_LogPageWaitsForTheUpload(t *testing.T) {
 	t.Parallel()
 	var watched watchedArchive
 	watched.pending.Store(true)
@@ -277,9 +277,9 @@ func TestLogPageWaitsForTheUpload(t *testing.T) {
 
 const coloredError = "10%\r\x1b[31mdisk\x1b[0m full"
 
-// TestColoredErrorsInLists shows an error with escape sequences in the run history and in a list of
+// TestRelease_ColoredErrorsInLists shows an error with escape sequences in the run history and in a list of
 // tasks, whose JSON keeps the original text.
-func TestColoredErrorsInLists(t *testing.T) {
+func TestRelease_ColoredErrorsInLists(t *testing.T) {
 	t.Parallel()
 	v, archived := visitWatchedRuns(t, 1, new(watchedArchive), func(io.Writer) error { return errors.New(coloredError) })
 	archived()

@@ -95,9 +95,9 @@ func awaitFirstPod(t *testing.T, store core.Store) {
 	})
 }
 
-// TestManyJobsAndPods checks that lists, search and paging work with 10,000 jobs and 200 pods, and
+// TestRelease_ManyJobsAndPods checks that lists, search and paging work with 10,000 jobs and 200 pods, and
 // that page sizes stay bounded.
-func TestManyJobsAndPods(t *testing.T) {
+func TestRelease_ManyJobsAndPods(t *testing.T) {
 	t.Parallel()
 	store := memory.New()
 	v := visit(t, store, web.Options{})

@@ -8,7 +8,7 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-func TestHoldFormKeepsStrictness(t *testing.T) {
+func TestRelease_HoldFormKeepsStrictness(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.must(nil, v.s.Hold(t.Context(), core.Hold{Reason: "restored", Strict: true}))
@@ -25,9 +25,9 @@ func TestHoldFormKeepsStrictness(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestFailureCountsThatAreLowerBounds renders responses with values that only a state without a streak or a full
+// TestRelease_FailureCountsThatAreLowerBounds renders responses with values that only a state without a streak or a full
 // incident log produces.
-func TestFailureCountsThatAreLowerBounds(t *testing.T) {
+func TestRelease_FailureCountsThatAreLowerBounds(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(hourly("job", "work"))

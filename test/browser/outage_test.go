@@ -8,9 +8,9 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-// TestStoreOutage checks that the dashboard keeps its last data during a store outage, shows when
+// TestRelease_StoreOutage checks that the dashboard keeps its last data during a store outage, shows when
 // the outage began, and recovers automatically.
-func TestStoreOutage(t *testing.T) {
+func TestRelease_StoreOutage(t *testing.T) {
 	t.Parallel()
 	findBrowser(t)
 	server := proctest.StartRedis(t, "--appendonly", "yes", "--appendfsync", "always")

@@ -18,7 +18,7 @@ func showsValue(value string) step {
 	return wait(fmt.Sprintf(`[...document.querySelectorAll(".values dd")].some(e => e.innerText === %q) && !document.querySelector("img")`, value))
 }
 
-func TestOperatorRunsAJobWithParameters(t *testing.T) {
+func TestRelease_OperatorRunsAJobWithParameters(t *testing.T) {
 	t.Parallel()
 	const markup = `<img src=x> "a"  'b' $(id) ${pw} &amp;`
 	v := newVisitor(t, web.Options{Trust: nobody})
@@ -67,7 +67,7 @@ func TestOperatorRunsAJobWithParameters(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestAlertLinksToTheJobsRunbook(t *testing.T) {
+func TestRelease_AlertLinksToTheJobsRunbook(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	job := hourly("backup", "bad")
@@ -78,7 +78,7 @@ func TestAlertLinksToTheJobsRunbook(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestFormDeclaresAndUsesAParameter(t *testing.T) {
+func TestRelease_FormDeclaresAndUsesAParameter(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "send", Handler: "exec", Schedule: core.Manual(), Params: []core.Param{{Name: "old"}}, Payload: core.RawJSON([]byte(`{"argv":["true"]}`))})

@@ -32,7 +32,7 @@ func (v *visitor) putDueSoon(job core.Job) {
 	})
 }
 
-func TestBulkActionsKeepOtherPauses(t *testing.T) {
+func TestRelease_BulkActionsKeepOtherPauses(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(hourly("held", "work"), hourly("free", "work"))
@@ -56,7 +56,7 @@ func TestBulkActionsKeepOtherPauses(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestSkipQueuedRunAndUndo(t *testing.T) {
+func TestRelease_SkipQueuedRunAndUndo(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "holder", Handler: "long", Group: "g", Schedule: core.Manual()})
@@ -84,7 +84,7 @@ func TestSkipQueuedRunAndUndo(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestDownstreamJobPage(t *testing.T) {
+func TestRelease_DownstreamJobPage(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "load", Handler: "work", Schedule: core.Manual()},

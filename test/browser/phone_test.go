@@ -105,8 +105,8 @@ func visitLongNames(t *testing.T) *visitor {
 	return v
 }
 
-// TestDashboardOnPhone checks that every page and dialog fits a phone, and supports dark mode.
-func TestDashboardOnPhone(t *testing.T) {
+// TestRelease_DashboardOnPhone checks that every page and dialog fits a phone, and supports dark mode.
+func TestRelease_DashboardOnPhone(t *testing.T) {
 	t.Parallel()
 	v := visitLongNames(t)
 	job := strings.ReplaceAll(longJob, "/", "~")
@@ -170,7 +170,7 @@ func TestDashboardOnPhone(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestOverflowCheckFindsProblems(t *testing.T) {
+func TestRelease_OverflowCheckFindsProblems(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Trust: nobody})
 	v.do("the sign-in dialog", navigate(v.base), see("Sign in"))

@@ -35,9 +35,9 @@ func startSecondPod(t *testing.T, store core.Store) {
 	})
 }
 
-// TestEachPodIsShown checks that the per-pod runs of one fire time are grouped and list their pods,
+// TestRelease_EachPodIsShown checks that the per-pod runs of one fire time are grouped and list their pods,
 // and that an excluded date appears among the next fire times.
-func TestEachPodIsShown(t *testing.T) {
+func TestRelease_EachPodIsShown(t *testing.T) {
 	t.Parallel()
 	store := memory.New()
 	v := visit(t, store, web.Options{})

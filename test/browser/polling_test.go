@@ -42,9 +42,9 @@ const recordStatus = `(() => {
 	return true;
 })()`
 
-// TestDashboardPollsWithoutStreams checks that the dashboard shows changes and live output if its event
+// TestRelease_DashboardPollsWithoutStreams checks that the dashboard shows changes and live output if its event
 // stream does not work, and that it says "disconnected" only while the server is down.
-func TestDashboardPollsWithoutStreams(t *testing.T) {
+func TestRelease_DashboardPollsWithoutStreams(t *testing.T) {
 	t.Parallel()
 	abort := func(http.ResponseWriter) { panic(http.ErrAbortHandler) }
 	badGateway := func(w http.ResponseWriter) { w.WriteHeader(http.StatusBadGateway) }
@@ -92,8 +92,8 @@ func TestDashboardPollsWithoutStreams(t *testing.T) {
 	}
 }
 
-// TestDashboardReturnsToStreaming checks that polling after a broken stream is temporary.
-func TestDashboardReturnsToStreaming(t *testing.T) {
+// TestRelease_DashboardReturnsToStreaming checks that polling after a broken stream is temporary.
+func TestRelease_DashboardReturnsToStreaming(t *testing.T) {
 	t.Parallel()
 	var streams atomic.Int32
 	v := visitBehind(t, memory.New(), web.Options{}, func(next http.Handler) http.Handler {

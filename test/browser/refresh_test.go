@@ -14,8 +14,8 @@ import (
 
 // These tests cover the parts of a page that its event stream does not update.
 
-// TestSearchFindsNewJobs also checks that an update keeps the user's selection.
-func TestSearchFindsNewJobs(t *testing.T) {
+// TestRelease_SearchFindsNewJobs also checks that an update keeps the user's selection.
+func TestRelease_SearchFindsNewJobs(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.do("no result", desktop(), navigate(v.base), see("No jobs yet"), typeIn("#search", "mail/"), firstResult("No job found"))
@@ -28,7 +28,7 @@ func TestSearchFindsNewJobs(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestSearchRecoversFromAnError(t *testing.T) {
+func TestRelease_SearchRecoversFromAnError(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(hourly("mail", "work"))
@@ -75,7 +75,7 @@ func (v *visitor) checkFetches(part string, want int) {
 	}
 }
 
-func TestNoNeedlessPolls(t *testing.T) {
+func TestRelease_NoNeedlessPolls(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	largeCluster := interceptRequests("q=mail", `Promise.resolve(Response.json({jobs: [], census: {stopped_early: true}}))`)
@@ -94,7 +94,7 @@ func TestNoNeedlessPolls(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestFurtherPagesOfJobsAreUpdated(t *testing.T) {
+func TestRelease_FurtherPagesOfJobsAreUpdated(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	var jobs []core.Job
@@ -110,7 +110,7 @@ func TestFurtherPagesOfJobsAreUpdated(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestSelectedPeriodIsUpdated(t *testing.T) {
+func TestRelease_SelectedPeriodIsUpdated(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	due := time.Now().Add(time.Hour).UTC().Truncate(10 * time.Minute)
@@ -121,7 +121,7 @@ func TestSelectedPeriodIsUpdated(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestExplanationIsUpdated(t *testing.T) {
+func TestRelease_ExplanationIsUpdated(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "report", Handler: "work", Schedule: core.Manual(), Requires: []string{"orders", "stock"}},
@@ -135,7 +135,7 @@ func TestExplanationIsUpdated(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestFormCopiesTheCurrentGroupLimit(t *testing.T) {
+func TestRelease_FormCopiesTheCurrentGroupLimit(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.do("the form", desktop(), navigate(v.base+"#/new"), see("Action"))
@@ -146,7 +146,7 @@ func TestFormCopiesTheCurrentGroupLimit(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestLateErrorDoesNotReplaceTheNextPage(t *testing.T) {
+func TestRelease_LateErrorDoesNotReplaceTheNextPage(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	holdRequest := interceptRequests("jobs/slow", `new Promise((_, reject) => { window.fail = reject; })`)

@@ -60,7 +60,7 @@ func hasTokensLink(want bool) step {
 	return wait(fmt.Sprintf(`document.querySelector('header [href="#/tokens"]').checkVisibility() === %v`, want))
 }
 
-func TestEachRoleSeesItsActions(t *testing.T) {
+func TestRelease_EachRoleSeesItsActions(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Trust: nobody})
 	v.addTeam("billing/", "bad")
@@ -102,8 +102,8 @@ func TestEachRoleSeesItsActions(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestActionsFollowTheScope uses a proxy's user, who may read everything but edit only one team's jobs.
-func TestActionsFollowTheScope(t *testing.T) {
+// TestRelease_ActionsFollowTheScope uses a proxy's user, who may read everything but edit only one team's jobs.
+func TestRelease_ActionsFollowTheScope(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Identity: func(*http.Request) (string, []string) { return "ann@example.com", nil }})
 	v.addTeam("billing/", "bad")
@@ -135,7 +135,7 @@ func TestActionsFollowTheScope(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestTeamDefaults(t *testing.T) {
+func TestRelease_TeamDefaults(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Trust: nobody})
 	v.do("open", desktop(), navigate(v.base+"#/new"))
@@ -160,7 +160,7 @@ func TestTeamDefaults(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestNavigationWithoutAuthentication(t *testing.T) {
+func TestRelease_NavigationWithoutAuthentication(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.do("nobody is signed in", desktop(), navigate(v.base), signedInAs(""))

@@ -19,9 +19,9 @@ func (v *visitor) saveAs(want string) {
 	}
 }
 
-// TestFormEditsUnionIntervalAndJoin gives one job several schedules, then an interval after
+// TestRelease_FormEditsUnionIntervalAndJoin gives one job several schedules, then an interval after
 // completion, and then required jobs.
-func TestFormEditsUnionIntervalAndJoin(t *testing.T) {
+func TestRelease_FormEditsUnionIntervalAndJoin(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	edit := navigate(v.base + "#/edit/report")
@@ -53,7 +53,7 @@ func TestFormEditsUnionIntervalAndJoin(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestJoinShowsTheMissingJob(t *testing.T) {
+func TestRelease_JoinShowsTheMissingJob(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "report", Handler: "work", Schedule: core.Manual(), Requires: []string{"orders", longJob}},
@@ -69,7 +69,7 @@ func TestJoinShowsTheMissingJob(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestBackfillNamesTheFullJoin(t *testing.T) {
+func TestRelease_BackfillNamesTheFullJoin(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(hourly("orders", "work"))
@@ -91,7 +91,7 @@ func TestBackfillNamesTheFullJoin(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestPausedJoinOffersToEditOnlyExistingJobs(t *testing.T) {
+func TestRelease_PausedJoinOffersToEditOnlyExistingJobs(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(core.Job{ID: "report", Handler: "work", Schedule: core.Manual(), Requires: []string{"orders", "gone"}},

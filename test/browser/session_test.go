@@ -18,9 +18,9 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-// TestSessionBelongsToOnePort signs in on two ports of one host. Streams and downloads must work
+// TestRelease_SessionBelongsToOnePort signs in on two ports of one host. Streams and downloads must work
 // with the session key, and the browser's cookies must not work without it.
-func TestSessionBelongsToOnePort(t *testing.T) {
+func TestRelease_SessionBelongsToOnePort(t *testing.T) {
 	t.Parallel()
 	const token, output = "a-long-token", "exported\n"
 	logs := new(watchedArchive)

@@ -14,9 +14,9 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-// TestQueuesOverview finds stranded tasks on the Tasks page, reads their payloads, and cancels them
+// TestRelease_QueuesOverview finds stranded tasks on the Tasks page, reads their payloads, and cancels them
 // after a preview.
-func TestQueuesOverview(t *testing.T) {
+func TestRelease_QueuesOverview(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	tasks := slices.Repeat([]core.Task{{Handler: "renamed", Payload: core.JSON(strings.Repeat("long", 500))}}, 30)
@@ -58,8 +58,8 @@ func TestQueuesOverview(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestBusyQueuesComeFirst also checks that a queue keeps its position after its last task is gone.
-func TestBusyQueuesComeFirst(t *testing.T) {
+// TestRelease_BusyQueuesComeFirst also checks that a queue keeps its position after its last task is gone.
+func TestRelease_BusyQueuesComeFirst(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	if _, err := v.s.Enqueue(t.Context(), core.Task{Handler: "work", Queue: "mail"}); err != nil {
@@ -72,8 +72,8 @@ func TestBusyQueuesComeFirst(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestIdleQueuesLeaveFailedTasksInSight uses queues that are empty, or whose only task is due later.
-func TestIdleQueuesLeaveFailedTasksInSight(t *testing.T) {
+// TestRelease_IdleQueuesLeaveFailedTasksInSight uses queues that are empty, or whose only task is due later.
+func TestRelease_IdleQueuesLeaveFailedTasksInSight(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ empty, scheduled int }{{empty: 5}, {empty: 15}, {empty: 10, scheduled: 5}} {
 		t.Run(fmt.Sprintf("%d-%d", tc.empty, tc.scheduled), func(t *testing.T) {
@@ -103,8 +103,8 @@ func TestIdleQueuesLeaveFailedTasksInSight(t *testing.T) {
 	}
 }
 
-// TestRetryNow starts the next attempt of a task an hour before its retry is due.
-func TestRetryNow(t *testing.T) {
+// TestRelease_RetryNow starts the next attempt of a task an hour before its retry is due.
+func TestRelease_RetryNow(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	task, err := v.s.Enqueue(t.Context(), core.Task{Handler: "flaky", ID: "1", Retry: core.Retry{Max: 1, Delay: time.Hour}})
@@ -126,7 +126,7 @@ func TestRetryNow(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestRetryOnTheTasksOwnPage(t *testing.T) {
+func TestRelease_RetryOnTheTasksOwnPage(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	if _, err := v.s.Enqueue(t.Context(), core.Task{Handler: "flaky", ID: "1", AtMostOnce: true}); err != nil {
@@ -137,7 +137,7 @@ func TestRetryOnTheTasksOwnPage(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-func TestEraseFailedTasks(t *testing.T) {
+func TestRelease_EraseFailedTasks(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	if _, err := v.s.Enqueue(t.Context(), core.Task{Handler: "bad", ID: "1", AtMostOnce: true}); err != nil {
@@ -148,9 +148,9 @@ func TestEraseFailedTasks(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestTasksPage goes from the overview to a failed task, retries it and finds it again. It then
+// TestRelease_TasksPage goes from the overview to a failed task, retries it and finds it again. It then
 // opens and edits a job. The IDs contain every allowed punctuation mark.
-func TestTasksPage(t *testing.T) {
+func TestRelease_TasksPage(t *testing.T) {
 	t.Parallel()
 	const odd = "auth0|1/=#$%2F%&!?*'()"
 	v := newVisitor(t, web.Options{})
@@ -176,8 +176,8 @@ func TestTasksPage(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestNoRetryAfterDeadline opens the pages of two failed tasks, one of which is past its deadline.
-func TestNoRetryAfterDeadline(t *testing.T) {
+// TestRelease_NoRetryAfterDeadline opens the pages of two failed tasks, one of which is past its deadline.
+func TestRelease_NoRetryAfterDeadline(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.must(v.s.Enqueue(t.Context(), core.Task{

@@ -8,9 +8,9 @@ import (
 	"github.com/belfry-io/belfry/web"
 )
 
-// TestTeamPages signs in with a named token, rolls back an edit, holds the fleet, cordons a pod and
+// TestRelease_TeamPages signs in with a named token, rolls back an edit, holds the fleet, cordons a pod and
 // creates a token.
-func TestTeamPages(t *testing.T) {
+func TestRelease_TeamPages(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Trust: nobody})
 	secret, err := v.s.CreateToken(t.Context(), core.Token{Name: "root", Role: core.RoleAdmin})

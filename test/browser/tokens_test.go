@@ -8,7 +8,7 @@ import (
 )
 
 // The secret is shown only once, so the warning must not replace it, and must outlast its dialog.
-func TestNewTokenShowsItsWarningAndItsSecret(t *testing.T) {
+func TestRelease_NewTokenShowsItsWarningAndItsSecret(t *testing.T) {
 	t.Parallel()
 	const warning = `Warning: the prefix "mail" also matches`
 	v := newVisitor(t, web.Options{Trust: nobody})
