@@ -30,12 +30,16 @@ func (a result) json(t *testing.T) any {
 	return v
 }
 
+// portablePWD gives the working directory a name that is the same on every Linux machine. belfry stores
+// the absolute paths of job files and archives, which must remain valid in the stored files.
+const portablePWD = "PWD=/proc/self/cwd"
+
 // call runs a belfry command line. Arguments may be enclosed in double quotes.
 func call(t *testing.T, bin, dir, backend, line string) result {
 	t.Helper()
 	cmd := exec.Command(bin, withoutTimeout(words(line))...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "BELFRY_BACKEND="+backend, "BELFRY_ARCHIVE=")
+	cmd.Env = append(os.Environ(), "BELFRY_BACKEND="+backend, "BELFRY_ARCHIVE=", portablePWD)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err := cmd.Run()
@@ -94,7 +98,13 @@ func write(t *testing.T, path, text string) {
 // must runs a command and returns its result. It fails the test if the command fails.
 func must(t *testing.T, bin string, s store, line string) result {
 	t.Helper()
-	a := call(t, bin, t.TempDir(), s.client, line)
+	return mustIn(t, bin, t.TempDir(), s, line)
+}
+
+// mustIn is like must but runs the command in dir.
+func mustIn(t *testing.T, bin, dir string, s store, line string) result {
+	t.Helper()
+	a := call(t, bin, dir, s.client, line)
 	if a.code != 0 {
 		t.Fatalf("%s %s: exit code %d\n%s%s", filepath.Base(bin), line, a.code, a.out, a.errors)
 	}

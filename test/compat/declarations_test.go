@@ -30,16 +30,6 @@ func (x *scenario) expectOnly(bin, job, when string) {
 	}
 }
 
-// testStoredDeclarations checks that the current version continues a job set that the release has
-// declared.
-func testStoredDeclarations(t *testing.T, released, current string) {
-	x := newScenario(t, redisStore(t))
-	stop(x.declare(released, "first", "one", "--leader")) // older releases need this flag
-	x.expectOnly(current, "one", "after the release's declaration")
-	x.declare(current, "second", "two")
-	x.expectOnly(current, "two", "after a new declaration of the current version")
-}
-
 // testMixedDeclarations checks that both versions share the order of a job set's declarations.
 // Otherwise, a pod that restarts during a rolling deploy would bring back outdated jobs.
 func testMixedDeclarations(t *testing.T, released, current string) {

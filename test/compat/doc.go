@@ -1,13 +1,13 @@
-// Package compat tests the promises of docs/operations/compatibility.md. The tests build the releases
-// from the git history.
+// Package compat tests the promises of docs/operations/compatibility.md.
 //
-// The latest release is the baseline. TestRelease_Baseline checks that the Go names, commands, flags, JSON
-// fields, routes and metrics that it documents still exist, and that a rolling upgrade from it works
-// on each backend. breaks_test.go lists the deliberate exceptions.
+// TestStored checks that the current version opens the stores, backups and archives of every release,
+// and runs the work in them. It reads files that each release has written, which are in
+// testdata/VERSION. TestRecord writes these files for the latest release, if it gets the flag -record.
 //
-// TestStoredData checks that the current version opens the stores, backups and archives of the
-// baseline. TestRelease_StoredData does the same for all older releases, of which nothing else is
-// tested.
+// The latest release is the baseline. TestRelease_Baseline builds it from the git history. It checks
+// that the Go names, commands, flags, JSON fields, routes and metrics that the baseline documents still
+// exist, and that a rolling upgrade from it works on each backend. breaks_test.go lists the deliberate
+// exceptions.
 //
 // Run the tests from the repository root:
 //

@@ -7,13 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// laneJobs defines a job of each kind that version 0.4.0 added. Each runs only once.
+// laneJobs defines a join, an "after completion" schedule and a union. Each job runs only once.
 const laneJobs = `jobs:
   - {id: orders, schedule: manual, on_success: [report], handler: exec, payload: &program {argv: [sh, DIR/program, "a&b"]}}
   - {id: stock, schedule: manual, on_success: [report], handler: exec, payload: *program}
@@ -26,7 +25,7 @@ const laneJobs = `jobs:
 const laneTasks = `task enqueue --id plain -- sh DIR/program
 task enqueue --id urgent --priority 7 -- sh DIR/program
 task enqueue --id limited --group api --group-rate 9/1s -- sh DIR/program
-task enqueue --id deadline --deadline +1h -- sh DIR/program
+task enqueue --id deadline --deadline ` + farFuture + ` -- sh DIR/program
 task enqueue --id debounced --debounce 1h -- false
 task enqueue --id one --group hooks --ordered -- sh DIR/program
 task enqueue --id two --group hooks --ordered --discard -- sh DIR/program
@@ -45,24 +44,39 @@ func (x *scenario) expectOrder(want ...string) {
 
 func (x *scenario) importLaneJobs(bin string) {
 	x.t.Helper()
-	write(x.t, filepath.Join(x.dir, "jobs.yaml"), strings.ReplaceAll(laneJobs, "DIR", x.dir))
+	x.write("jobs.yaml", laneJobs)
 	x.do(bin, "job import DIR/jobs.yaml")
 }
 
-// testStoredLanes checks that one version continues with the waiting tasks, the marker of a discarded
-// task and the half-complete join that another version has left.
-func testStoredLanes(t *testing.T, s store, writer, reader string) {
-	const discarded = "task enqueue --id discarded --discard -- sh DIR/program"
+// discardedTask enqueues a task that leaves only a marker when it has finished.
+const discardedTask = "task enqueue --id discarded --discard -- sh DIR/program"
+
+// laneSequel continues laneJobs and laneTasks and repeats discardedTask.
+const laneSequel = discardedTask + `
+task enqueue --id debounced --debounce 1ms -- sh DIR/program
+task enqueue --id four --group hooks --ordered -- sh DIR/program
+job run stock`
+
+// awaitJoin waits until the join of laneJobs has collected the success of "orders".
+func (x *scenario) awaitJoin(bin string) {
+	x.t.Helper()
+	waitfor.Condition(x.t, "the join has a success", func() bool {
+		join, _ := x.field(bin, "job get report", "join").(map[string]any)
+		return strings.Contains(fmt.Sprint(join["succeeded"]), "orders")
+	})
+}
+
+// testDowngradedLanes checks that the release continues with the waiting tasks, the marker of a
+// discarded task and the half-complete join that the current version has left.
+func testDowngradedLanes(t *testing.T, reader, writer string) {
+	s := redisStore(t)
 	x := newScenario(t, s)
 	p := startServing(t, writer, s, "writer")
 	x.importLaneJobs(writer)
-	x.do(writer, discarded+"\njob run orders")
+	x.do(writer, discardedTask+"\njob run orders")
 	want := map[string]int{"exec~discarded": 1, "orders": 1, "poll": 1, "union": 1}
 	x.expect(want)
-	waitfor.Condition(t, "the join has a success", func() bool {
-		join, _ := x.field(writer, "job get report", "join").(map[string]any)
-		return strings.Contains(fmt.Sprint(join["succeeded"]), "orders")
-	})
+	x.awaitJoin(writer)
 	x.do(writer, "maintenance hold --reason upgrade --drain\n"+laneTasks)
 	before := must(t, writer, s, "task list -o json").json(t)
 	stop(p)
@@ -71,22 +85,13 @@ func testStoredLanes(t *testing.T, s store, writer, reader string) {
 	for _, what := range lacks("$", before, must(t, reader, s, "task list -o json").json(t), true) {
 		t.Errorf("belfry task list: %s", what)
 	}
-	x.do(reader, discarded+`
-		task enqueue --id debounced --debounce 1ms -- sh DIR/program
-		task enqueue --id four --group hooks --ordered -- sh DIR/program
-		maintenance resume
-		job run stock`)
+	x.do(reader, laneSequel+"\nmaintenance resume")
 	for id := range strings.FieldsSeq("plain urgent limited deadline debounced one two three four") {
 		want[core.TaskID("exec", id)] = 1
 	}
 	want["stock"], want["report"] = 1, 1
 	x.expect(want)
 	x.expectOrder("exec~one", "exec~two", "exec~three", "exec~four")
-}
-
-// testDowngradedLanes checks that the release runs all of that when the current version has stored it.
-func testDowngradedLanes(t *testing.T, released, current string) {
-	testStoredLanes(t, redisStore(t), current, released)
 }
 
 // testMixedLanes lets both versions enqueue and run tasks at once, and feed one join.
@@ -108,27 +113,4 @@ func testMixedLanes(t *testing.T, s store, released, current string) {
 	}
 	x.expect(want)
 	x.expectOrder(ordered...)
-}
-
-// testStoredBacklog checks that the current version runs the tasks that version 0.3.0, which had no
-// lanes, has left waiting.
-func testStoredBacklog(t *testing.T, released, current string) {
-	x := newScenario(t, redisStore(t))
-	want := map[string]int{}
-	for i, flags := range []string{"", "--priority 7", "--group db", "--group api --group-rate 9/1s", "--at +1s"} {
-		x.do(released, fmt.Sprintf("task enqueue --id task%d %s -- sh DIR/program", i, flags))
-		want[fmt.Sprint("exec~task", i)] = 1
-	}
-
-	// The release parks a task in a line of its own numbering, with the due time in seconds.
-	store := x.open()
-	recs, err := store.Get(t.Context(), core.GetQuery{Keys: []string{"job/exec~task2"}})
-	x.check(err)
-	parked := core.Record{Queue: "~waiting", Due: time.UnixMicro(12345<<32 | time.Now().Unix()), State: recs[0].State}
-	applied, err := store.Apply(t.Context(), []core.Op{{Old: recs[0], New: parked}})
-	x.check(err)
-	x.check(applied.Results[0].Err)
-
-	startServing(t, current, x.s, "new")
-	x.expect(want)
 }

@@ -1,11 +1,7 @@
 package compat_test
 
 import (
-	"context"
 	"fmt"
-	"io"
-	"net"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,11 +9,11 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// testFinishUpgrade raises the level of a store of version 0.4.0 while a producer keeps enqueuing
-// ordered tasks, and kills the first attempt midway.
-func testFinishUpgrade(t *testing.T, released, current string) {
-	x := newScenario(t, redisStore(t))
-	want := x.enqueueGroups(released, "held", 3000) // more than one part of the step moves
+// testFinishUpgrade finishes the upgrade of a Redis store at level 1 while a producer keeps enqueuing
+// tasks. The pods move a backlog into the group index meanwhile.
+func testFinishUpgrade(t *testing.T, s store, released, current string) {
+	x := newScenario(t, s)
+	want := x.enqueueGroups(released, "held", 3000) // more than one step moves
 	x.do(released, "maintenance hold --queue held --reason backlog")
 	p := x.startProducer(current)
 	p.await(20)
@@ -30,7 +26,6 @@ func testFinishUpgrade(t *testing.T, released, current string) {
 		t.Errorf("the upgrade is not mentioned: %+v", r)
 	}
 
-	x.killMidway(current, strings.TrimPrefix(x.s.client, "redis://"))
 	x.do(current, "upgrade finish")
 	if status := must(t, current, x.s, "upgrade status").out; strings.Contains(status, "do:") {
 		t.Errorf("the upgrade is not finished: %s", status)
@@ -57,45 +52,4 @@ func (x *scenario) enqueueGroups(bin, queue string, n int) map[string]int {
 	write(x.t, filepath.Join(x.dir, "tasks.jsonl"), lines.String())
 	x.do(bin, "task enqueue --file DIR/tasks.jsonl")
 	return want
-}
-
-// killMidway runs "upgrade finish" through a proxy, and sends it SIGKILL when Redis replies that it
-// has moved some entries and that more are left.
-func (x *scenario) killMidway(bin, server string) {
-	x.t.Helper()
-	listener, err := new(net.ListenConfig).Listen(x.t.Context(), "tcp", "127.0.0.1:0")
-	x.check(err)
-	defer listener.Close()
-	ctx, kill := context.WithCancel(x.t.Context())
-	defer kill()
-	go func() {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			go relayUntil(ctx, client, server, ":1\r\n", kill)
-		}
-	}()
-	cmd := exec.CommandContext(ctx, bin, "upgrade", "finish", "--wait", waitfor.Limit.String(), "--backend", "redis://"+listener.Addr().String())
-	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != -1 {
-		x.t.Fatalf("the command was not killed: %v\n%s", err, out)
-	}
-}
-
-// relayUntil connects a client to a server, and calls found instead of passing on the given reply.
-func relayUntil(ctx context.Context, client net.Conn, addr, reply string, found func()) {
-	defer client.Close()
-	server, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return
-	}
-	go func() {
-		_, _ = io.Copy(server, client)
-		_ = server.Close()
-	}()
-	buf := make([]byte, 1<<16)
-	for n, err := server.Read(buf); err == nil; n, err = server.Read(buf) {
-		if string(buf[:n]) == reply {
-			found()
-		} else {
-			_, _ = client.Write(buf[:n])
-		}
-	}
 }

@@ -2,7 +2,6 @@ package compat_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -33,7 +32,7 @@ const featureJobs = `jobs:
 const featureWork = `job import DIR/jobs.yaml
 job run QUEUE/resend --param who=C-7
 job run QUEUE/steady
-queues set QUEUE --rate 50/1s --until +24h
+queues set QUEUE --rate 50/1s --until ` + farFuture + `
 groups set QUEUE --hold --limit 2 --rate 100/1m --reason campaign
 task enqueue --id QUEUE-held --queue QUEUE --group QUEUE -- sh DIR/program
 task enqueue --id QUEUE-free --queue QUEUE -- sh DIR/program`
@@ -41,9 +40,8 @@ task enqueue --id QUEUE-free --queue QUEUE -- sh DIR/program`
 // storeOverrides stores featureJobs and featureWork for a queue.
 func (x *scenario) storeOverrides(bin, queue string) {
 	x.t.Helper()
-	fill := strings.NewReplacer("QUEUE", queue, "DIR", x.dir)
-	write(x.t, filepath.Join(x.dir, "jobs.yaml"), fill.Replace(featureJobs))
-	x.do(bin, fill.Replace(featureWork))
+	x.write("jobs.yaml", strings.ReplaceAll(featureJobs, "QUEUE", queue))
+	x.do(bin, strings.ReplaceAll(featureWork, "QUEUE", queue))
 }
 
 // compareOverrides checks that both versions show the same jobs and overrides for a queue.
@@ -71,15 +69,6 @@ func (x *scenario) obeyOverrides(pod, client, queue string) {
 	x.do(client, "groups clear "+queue+" --hold")
 	want["exec~"+queue+"-held"] = 1
 	x.expect(want)
-}
-
-// testStoredOverrides checks that the current version reads and obeys the overrides, parameters and
-// required features that the release has stored.
-func testStoredOverrides(t *testing.T, released, current string) {
-	x := newScenario(t, redisStore(t))
-	x.storeOverrides(released, "stored")
-	x.compareOverrides(released, current, "stored")
-	x.obeyOverrides(current, current, "stored")
 }
 
 // testMixedOverrides checks that each version reads and obeys the overrides, parameters and required

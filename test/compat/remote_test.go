@@ -39,7 +39,13 @@ func testRemoteOutputs(t *testing.T, released, current string) {
 // server.
 func testRemoteValues(t *testing.T, released, current string) {
 	x := newScenario(t, redisStore(t))
-	o, _ := x.storeOperations(released)
-	x.on(serve(t, current, x.s, "current", o.secrets["ops"])).expectViews(released, o)
-	x.on(serve(t, released, x.s, "released", o.secrets["ops"])).expectViews(current, o)
+	startServing(t, released, x.s, "writer")
+	x.do(released, storedOperations)
+	token := x.createTokens(released)["ops"]
+	x.expect(map[string]int{"exec~done": 1, "exec~failed": 1})
+	x.pending(released, 0, "exec~done", "exec~failed")
+	x.do(released, "maintenance cordon writer --reason kernel")
+	views := x.views(released, operationViews)
+	x.on(serve(t, current, x.s, "current", token)).expectViews(released, views)
+	x.on(serve(t, released, x.s, "released", token)).expectViews(current, views)
 }

@@ -43,6 +43,7 @@ type scenario struct {
 	t   *testing.T
 	s   store
 	dir string
+	ref string // how commands and payloads refer to dir
 }
 
 // program is a shell script that logs each execution. With the argument "hold", it then blocks
@@ -57,7 +58,8 @@ if [ "$1" = alone ]; then mkdir "busy-$2" && sleep 0.02 && rmdir "busy-$2" || ec
 
 func newScenario(t *testing.T, s store) *scenario {
 	t.Helper()
-	x := &scenario{t, s, t.TempDir()}
+	dir := t.TempDir()
+	x := &scenario{t, s, dir, dir}
 	for name, text := range map[string]string{"program": program, "executions": "", "hold": "", "fail": "", "days.txt": holidays()} {
 		write(t, filepath.Join(x.dir, name), text)
 	}
@@ -68,8 +70,20 @@ func newScenario(t *testing.T, s store) *scenario {
 func (x *scenario) do(bin, script string) {
 	x.t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(script)) {
-		must(x.t, bin, x.s, strings.ReplaceAll(strings.TrimSpace(line), "DIR", x.dir))
+		x.must(bin, strings.TrimSpace(line))
 	}
+}
+
+// must runs one such line in the scenario's directory, and returns its result.
+func (x *scenario) must(bin, line string) result {
+	x.t.Helper()
+	return mustIn(x.t, bin, x.dir, x.s, strings.ReplaceAll(line, "DIR", x.ref))
+}
+
+// write creates a file in the scenario's directory, for which DIR stands in the text.
+func (x *scenario) write(name, text string) {
+	x.t.Helper()
+	write(x.t, filepath.Join(x.dir, name), strings.ReplaceAll(text, "DIR", x.ref))
 }
 
 // unblock lets the programs that were started with "hold" or "fail" succeed.
@@ -80,12 +94,12 @@ func (x *scenario) unblock() {
 }
 
 // on returns the same scenario with another store.
-func (x *scenario) on(s store) *scenario { return &scenario{x.t, s, x.dir} }
+func (x *scenario) on(s store) *scenario { return &scenario{x.t, s, x.dir, x.ref} }
 
 // field returns a top-level field of a command's JSON output.
 func (x *scenario) field(bin, line, name string) any {
 	x.t.Helper()
-	object, _ := must(x.t, bin, x.s, line+" -o json").json(x.t).(map[string]any)
+	object, _ := x.must(bin, line+" -o json").json(x.t).(map[string]any)
 	return object[name]
 }
 

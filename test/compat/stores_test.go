@@ -30,31 +30,30 @@ func serverStore(kind, url string) store {
 	return store{kind: kind, client: url, pod: func(int) string { return url }}
 }
 
-// redisStore starts a server with an append-only file, which every version accepts with a plain URL.
+// redisStore starts a server with an append-only file.
 func redisStore(t *testing.T) store {
 	t.Helper()
 	return serverStore("redis", "redis://"+proctest.StartRedis(t, "--appendonly", "yes").Addr)
 }
 
-// etcdStore starts an etcd server that the release supports. Newer servers do not tell the pods of
-// the first two releases which session owns a key.
-func etcdStore(t *testing.T, commit string) store {
+func etcdStore(t *testing.T) store {
 	t.Helper()
-	version := etcdtest.Oldest
-	if since(commit, proctest.ThirdRelease) {
-		version = etcdtest.Newest
-	}
-	return serverStore("etcd", etcdtest.Start(t, etcdtest.Options{Version: version, NoFsync: true}).URL(""))
+	return serverStore("etcd", etcdtest.Start(t, etcdtest.Options{NoFsync: true}).URL(""))
 }
 
 // raftStore returns a Raft cluster that the pods form among themselves. A pod reuses the data
 // directory of the previous pod with the same index.
 func raftStore(t *testing.T, pods int) store {
 	t.Helper()
-	dir, addrs := t.TempDir(), []string(nil)
+	var addrs []string
 	for range pods {
 		addrs = append(addrs, proctest.QuietAddr(t))
 	}
+	return raftStoreIn(t.TempDir(), addrs...)
+}
+
+// raftStoreIn is like raftStore, for members with the given addresses and data directories below dir.
+func raftStoreIn(dir string, addrs ...string) store {
 	client := "raft://:" + url.PathEscape("a secret of at least thirty-two bytes") + "@" + strings.Join(addrs, ",")
 	return store{kind: "raft", client: client, pod: func(n int) string {
 		q := url.Values{"dir": {filepath.Join(dir, fmt.Sprint(n))}, "listen": {addrs[n]}, "advertise": {addrs[n]}, "leave": {"false"}}
@@ -87,11 +86,11 @@ func (x *scenario) setLevel(released string, level int) {
 }
 
 // on returns a check that runs c on each kind of backend, in parallel subtests. The stores suit
-// the release with the given commit and the given number of pods.
-func (c storeCheck) on(commit string, pods int, kinds ...string) check {
+// the given number of pods.
+func (c storeCheck) on(pods int, kinds ...string) check {
 	start := map[string]func(t *testing.T) store{
 		"redis": redisStore,
-		"etcd":  func(t *testing.T) store { return etcdStore(t, commit) },
+		"etcd":  etcdStore,
 		"raft":  func(t *testing.T) store { return raftStore(t, pods) },
 	}
 	return func(t *testing.T, released, current string) {

@@ -9,21 +9,9 @@ import (
 	"testing"
 )
 
-// These are the commits of the releases. The data that each release stored must open in every later
-// version, and the last release is the baseline of all other compatibility checks.
-const (
-	FirstRelease  = "d928104c333975b9e3194fe98df7bbae9c0baa6b" // 0.1.0
-	SecondRelease = "80bd04a2e1285f6e23ec6a8e4d2db7f1c93d83e7" // 0.2.0
-	ThirdRelease  = "c368a1b43a8bdae30b5c0205a703b26f92a645f4" // 0.3.0
-	FourthRelease = "f04013a3692bdf449e5100b69081e1a819641d23" // 0.4.0
-	FifthRelease  = "9bf76c3736b85df9de9589721b0d3478f0817a30" // 0.5.0
-	SixthRelease  = "2c3bd8318428387403b6bd07989f7bfa72dcf2b9" // 0.6.0
-)
-
-// Releases returns the commits of all releases, oldest first.
-func Releases() []string {
-	return []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease}
-}
+// Baseline is the commit of the latest release, with which the compatibility checks compare the current
+// version.
+const Baseline = "2c3bd8318428387403b6bd07989f7bfa72dcf2b9" // 0.6.0
 
 // ReleasedSource returns a directory with the source of a commit from this checkout's history.
 // Without that history the test is skipped, or fails if BELFRY_REQUIRE names history.
