@@ -58,7 +58,7 @@ type Settings struct {
 	self    string            // this member's entry in Hosts, or Advertise if no entry matches
 	network transport.Network // nil means TCP
 	disk    *storage.Disk     // nil means that Dir is opened
-	sim     sim               // simulation hooks; empty in normal builds
+	sim     sim               //nolint:unused,nolintlint // simulation hooks; empty in normal builds
 }
 
 // isLocal reports whether the cluster uses real connections without a secret or certificates.

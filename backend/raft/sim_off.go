@@ -19,7 +19,7 @@ const (
 )
 
 // A sim holds the simulation hooks. It is empty in normal builds.
-type sim struct{}
+type sim struct{} //nolint:unused // the type of a field that only simulation builds use
 
 // raftFSM returns the state machine to pass to Raft.
 func (n *node) raftFSM() hraft.FSM { return n.fsm }

@@ -86,7 +86,7 @@ func (k *runSecrets) bodyField(part jsontext.Pointer) string {
 
 // escapeJSON returns text as a JSON string without the surrounding quotes.
 func escapeJSON(text string) string {
-	quoted, _ := jsonv2.Marshal(text, jsontext.AllowInvalidUTF8(true), jsontext.EscapeForJS(true)) // a string always encodes
+	quoted, _ := jsonv2.Marshal(text, jsontext.AllowInvalidUTF8(true), jsontext.EscapeForJS(true)) //nolint:errchkjson // a string always encodes
 	return string(quoted[1 : len(quoted)-1])
 }
 

@@ -96,13 +96,14 @@ func delayBar(s summary, delay figure.Measure) bar {
 		if ms >= 100 {
 			label = number(math.Round(ms))
 		}
+		parts := []string{label}
 		for _, m := range []figure.Measure{figure.Missing, figure.Duplicates} {
 			if n := s.spread(m).median; n > 0 {
 				info, _ := figure.Describe(m)
-				label += fmt.Sprintf(", %.3g%% %s", 100*n/s.spread(figure.Expected).median, info.Title)
+				parts = append(parts, fmt.Sprintf("%.3g%% %s", 100*n/s.spread(figure.Expected).median, info.Title))
 			}
 		}
-		return label
+		return strings.Join(parts, ", ")
 	})
 }
 

@@ -108,6 +108,9 @@ func (x *scenario) expect(want map[string]int) {
 	x.t.Helper()
 	got := map[string]int{}
 	for job, n := range want {
+		if got[job] >= n {
+			continue
+		}
 		waitfor.Condition(x.t, fmt.Sprintf("%s has run %d times", job, n), func() bool {
 			text, err := os.ReadFile(filepath.Join(x.dir, "executions"))
 			clear(got)

@@ -45,14 +45,14 @@ func (d *diagnosis) report(problems []health.Problem) {
 
 func (d *diagnosis) findingOf(g *health.Group) finding {
 	f := finding{Severity: g.Severity, Kind: g.Kind, About: g.Subject, Problem: g.Cause, Remedy: g.Remedy.String(), Since: g.Since}
-	switch area := g.Kind.Area(); {
-	case area == health.AreaJobs:
+	switch g.Kind.Area() { //nolint:exhaustive // the other areas need no change
+	case health.AreaJobs:
 		f.About = "jobs"
 		f.Problem = describeJobs(g)
 		f.Jobs = g.Subjects
-	case area == health.AreaTasks:
+	case health.AreaTasks:
 		f.About, f.Problem = "tasks", describeTasks(g, d.Time)
-	case area == health.AreaPods:
+	case health.AreaPods:
 		f.About = "pod " + g.Pod.Name + " (" + g.Pod.Session + ")"
 	}
 	return f

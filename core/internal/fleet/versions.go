@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
@@ -39,10 +40,10 @@ const maxSilence = 10 * HeartbeatInterval
 // UnsupportedPods returns the sorted names of the running pods that are older than version 0.6.0. The
 // session of a killed pod stays open until another pod ends it, so a pod counts as running only once
 // it is seen to send a heartbeat.
-func UnsupportedPods(ctx context.Context, store storeio.Store) ([]string, error) {
+func UnsupportedPods(ctx context.Context, store storeio.Store, clk *clock.Clock) ([]string, error) {
 	type sighting struct {
 		beat uint64
-		at   time.Time
+		at   time.Duration
 	}
 	first := map[string]sighting{}
 	for range ctxtime.Backoff(ctx, HeartbeatInterval, HeartbeatInterval) {
@@ -50,6 +51,7 @@ func UnsupportedPods(ctx context.Context, store storeio.Store) ([]string, error)
 		if err != nil {
 			return nil, fmt.Errorf("list pods: %w", err)
 		}
+		now := clk.Now().Mono
 		var running []string
 		undecided := false
 		for _, s := range sessions {
@@ -57,12 +59,12 @@ func UnsupportedPods(ctx context.Context, store storeio.Store) ([]string, error)
 				continue
 			}
 			if _, seen := first[s.ID]; !seen {
-				first[s.ID] = sighting{s.Beat, time.Now()}
+				first[s.ID] = sighting{s.Beat, now}
 			}
 			if s.Beat != first[s.ID].beat {
 				running = append(running, s.Pod)
 			}
-			undecided = undecided || time.Since(first[s.ID].at) < min(s.TTL, maxSilence)
+			undecided = undecided || now-first[s.ID].at < min(s.TTL, maxSilence)
 		}
 		if len(running) > 0 || !undecided {
 			slices.Sort(running)

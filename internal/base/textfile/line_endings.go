@@ -11,8 +11,6 @@ import (
 type lineEndings struct{ transform.NopResetter }
 
 // Transform implements [transform.Transformer].
-//
-//nolint:revive // the interface fixes the signature
 func (lineEndings) Transform(dst, src []byte, atEOF bool) (written, read int, _ error) {
 	for read < len(src) {
 		rest := src[read:]

@@ -65,9 +65,9 @@ func ReadUnchecked(r io.Reader, limit int64) ([]byte, error) {
 // Check returns the first problem of text, or nil if it has none. It looks for NUL characters first,
 // because they are valid UTF-8 but are the usual sign of another Unicode encoding.
 func Check(text []byte) *NoTextError {
-	if at := bytes.IndexByte(text, 0); at >= 0 {
+	if before, _, found := bytes.Cut(text, []byte{0}); found {
 		return &NoTextError{
-			Line:    1 + bytes.Count(text[:at], []byte("\n")),
+			Line:    1 + bytes.Count(before, []byte("\n")),
 			Problem: "has a NUL character, as in UTF-32, in UTF-16 without a byte-order mark or in padding",
 			Remedy:  "save the file as UTF-8 without NUL characters",
 		}
