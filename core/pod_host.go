@@ -69,7 +69,7 @@ func (h *podHost) Wants(kind report.EventKind) bool { return h.notifier.wants(Ev
 func (h *podHost) Request(ctx context.Context, r outbox.Request) (outbox.Reply, error) {
 	req := &request{verb: r.Verb, id: r.Job, server: r.Server, events: []step.Event{r.Event}}
 	err := h.scheduler.request(ctx, req)
-	return outbox.Reply{Spec: req.spec, Before: req.state, After: req.next}, err
+	return outbox.Reply{Spec: req.spec, After: req.next}, err
 }
 
 func (h *podHost) Describe(info *fleet.Info) {

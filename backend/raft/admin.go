@@ -26,8 +26,8 @@ type adminClient interface {
 	// callLeader runs call with the leader's address. It retries while the error is ErrNotSent.
 	callLeader(ctx context.Context, call func(ctx context.Context, addr string) error) error
 
-	// candidates returns the member addresses to try, starting with first if it is not empty.
-	candidates(first string) []string
+	// candidates returns the member addresses in the order in which to try them.
+	candidates() []string
 
 	httpClient() *transport.Client
 }
@@ -47,13 +47,10 @@ func (n *node) callLeader(ctx context.Context, call func(ctx context.Context, ad
 	})
 }
 
-func (n *node) candidates(first string) []string {
-	hosts := []string{first}
-	if first == "" {
-		hosts[0] = n.addr
-	}
+func (n *node) candidates() []string {
+	hosts := []string{n.addr}
 	for _, h := range n.knownHosts() {
-		if h != hosts[0] {
+		if h != n.addr {
 			hosts = append(hosts, h)
 		}
 	}
@@ -103,7 +100,7 @@ func (s *Store) Status(ctx context.Context) (Status, error) {
 	defer done()
 	var errs []error
 	tried := map[string]bool{}
-	for hosts := s.impl.candidates(""); len(hosts) > 0; hosts = hosts[1:] {
+	for hosts := s.impl.candidates(); len(hosts) > 0; hosts = hosts[1:] {
 		if tried[hosts[0]] {
 			continue
 		}
@@ -315,7 +312,7 @@ func (s *Store) SaveSnapshot(ctx context.Context, w io.Writer) error {
 	}
 	defer done()
 	var errs []error
-	for _, host := range s.impl.candidates("") {
+	for _, host := range s.impl.candidates() {
 		in, err := s.impl.httpClient().Stream(ctx, host, pathSnapshot)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", host, err))

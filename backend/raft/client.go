@@ -74,7 +74,7 @@ var errNoLocalPod = errors.New("no pod is running on this machine; start one wit
 func (r *remoteClient) discover(ctx context.Context) error {
 	var errs []error
 	listening := false // some host is listening, even if its request failed
-	for _, host := range r.candidates("") {
+	for _, host := range r.candidates() {
 		var s Status
 		call, cancel := context.WithTimeout(ctx, statusTimeout)
 		err := r.client.GetJSON(call, host, pathStatus, &s)
@@ -123,11 +123,11 @@ func (r *remoteClient) updateMembers(host string, s Status) {
 }
 
 // candidates returns the hosts in the order in which to try them.
-func (r *remoteClient) candidates(first string) []string {
+func (r *remoteClient) candidates() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	order := make([]string, 0, len(r.hosts)+1)
-	for _, host := range append([]string{first, r.reader}, r.hosts...) {
+	for _, host := range append([]string{r.reader}, r.hosts...) {
 		if host != "" && !slices.Contains(order, host) {
 			order = append(order, host)
 		}
@@ -233,7 +233,7 @@ func readRemote[Q, R any](ctx context.Context, r *remoteClient, path string, see
 	began := time.Now()
 	for {
 		var errs []error
-		for _, host := range r.candidates("") {
+		for _, host := range r.candidates() {
 			data, err := readAt(ctx, r, host, path, seen, body)
 			if err == nil {
 				return decode(data)
@@ -308,7 +308,7 @@ func (r *remoteClient) history(ctx context.Context, seen uint64, q core.LogQuery
 // watch streams changes from one member, and switches to another member when the stream ends.
 func (r *remoteClient) watch(ctx context.Context, fn func(core.Change)) error {
 	for {
-		for _, host := range r.candidates("") {
+		for _, host := range r.candidates() {
 			_ = r.watchAt(ctx, host, fn) // changes are only hints; the periodic sweep finds any that were missed
 			if ctx.Err() != nil {
 				return nil //nolint:nilerr // Watch returns nil when ctx ends

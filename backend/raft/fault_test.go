@@ -236,7 +236,7 @@ func TestClientLeavesFrozenReader(t *testing.T) {
 		client, network := c.cutClient()
 		write(t, client, "a")
 		assertHasKeys(t, client, "a")
-		network.cut(client.impl.candidates("")[0])
+		network.cut(client.impl.candidates()[0])
 		for i := range 10 {
 			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 			_, err := client.Get(ctx, core.GetQuery{Keys: []string{"a"}})

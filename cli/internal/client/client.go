@@ -26,15 +26,10 @@ func FromScheduler(s *core.Scheduler) Client { return &rpc.Local{Scheduler: s, B
 // JobReader reads jobs and their status. A [core.Scheduler] implements it, too.
 type JobReader interface {
 	Job(ctx context.Context, id string) (core.JobStatus, error)
-	Inspect(ctx context.Context, id string) (core.JobStatus, error)
 	Jobs(ctx context.Context, q core.JobQuery) iter.Seq2[core.JobStatus, error]
-	Resolve(ctx context.Context, job core.Job) (core.Job, error)
 }
 
-// CalendarManager reads and changes calendars of excluded dates. A [core.Scheduler] implements it,
-// too.
-type CalendarManager interface {
+// CalendarReader reads calendars of excluded dates. A [core.Scheduler] implements it, too.
+type CalendarReader interface {
 	Calendars(ctx context.Context) ([]core.Calendar, error)
-	PutCalendar(ctx context.Context, c core.Calendar) (jobs int, err error)
-	DeleteCalendar(ctx context.Context, name string) error
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // NewCalendars lists the calendars that an import will create.
-func (b *Batch) NewCalendars(ctx context.Context, s client.CalendarManager) ([]jobfile.Change, error) {
+func (b *Batch) NewCalendars(ctx context.Context, s client.CalendarReader) ([]jobfile.Change, error) {
 	if len(b.calendars) == 0 {
 		return nil, nil
 	}

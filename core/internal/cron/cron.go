@@ -47,9 +47,6 @@ type Spec struct {
 // Fast reports whether the expression matches more than one second in a minute.
 func (c *Spec) Fast() bool { return c.second&(c.second-1) != 0 }
 
-// Location returns the time zone in which the expression is evaluated.
-func (c *Spec) Location() *time.Location { return c.loc }
-
 // Canonical normalizes an expression. It separates fields with single spaces, converts names to
 // upper case and converts descriptors such as @daily to lower case.
 func Canonical(expr string) string {

@@ -6,10 +6,7 @@ import (
 	"strconv"
 )
 
-const (
-	allHours   = 1<<24 - 1
-	allMinutes = 1<<60 - 1
-)
+const allHours = 1<<24 - 1
 
 // timeWords describes the times of day at which the expression fires. Set daily if the expression
 // fires on every day; a range of times may then extend past midnight.

@@ -28,10 +28,10 @@ type Request struct {
 	Event  step.Event
 }
 
-// A Reply describes the job as the last attempt of a request found it and left it.
+// A Reply describes the job as the last attempt of a request left it.
 type Reply struct {
-	Spec          *jobdef.Spec // nil if the job does not exist or was not read
-	Before, After step.State
+	Spec  *jobdef.Spec // nil if the job does not exist or was not read
+	After step.State
 }
 
 // Config holds what a courier needs from its pod.

@@ -108,9 +108,6 @@ func parseUnion(text string) Schedule {
 	return Union(parts...)
 }
 
-// IsUnion reports whether s combines several schedules.
-func (s Schedule) IsUnion() bool { return s.kind == scheduleUnion }
-
 // Parts returns the schedules that a union combines, each with the union's excluded dates. Any other
 // schedule is its own only part.
 func (s Schedule) Parts() []Schedule {

@@ -16,10 +16,6 @@ import (
 // An Error describes invalid input and how to correct it.
 type Error struct {
 	Problem, Remedy string
-
-	// NoZone reports that the only problem is a missing time zone. The caller may be able to supply
-	// the zone from another field or flag.
-	NoZone bool
 }
 
 // Error returns "problem; remedy".
@@ -30,7 +26,6 @@ func (e *Error) Error() string { return e.Problem + "; " + e.Remedy }
 type Reader struct {
 	Zone *time.Location // zone for times without a zone or offset; if nil, such times are rejected
 	Now  time.Time      // base for "+10m", "tomorrow 09:00" and "18:00"; if zero, these are rejected
-	Past bool           // interpret "18:00" as the most recent occurrence instead of the next
 }
 
 // example is a time that every Reader accepts. It appears in error messages.
@@ -100,8 +95,8 @@ func (r Reader) zoneOf(w *wall, text string) (*time.Location, *Error) {
 	switch {
 	case w.zone == "" && r.Zone == nil:
 		return nil, &Error{
-			Problem: fmt.Sprintf("%q has no time zone", Clip(text)), NoZone: true,
-			Remedy: fmt.Sprintf(`add a zone, as in "%s Europe/Paris", or a UTC offset, as in "%[1]s+01:00"`, Clip(text)),
+			Problem: fmt.Sprintf("%q has no time zone", Clip(text)),
+			Remedy:  fmt.Sprintf(`add a zone, as in "%s Europe/Paris", or a UTC offset, as in "%[1]s+01:00"`, Clip(text)),
 		}
 	case w.zone == "":
 		return r.Zone, nil
@@ -130,11 +125,8 @@ func (r Reader) date(w *wall, zone *time.Location) {
 		return
 	}
 	shown := time.Date(now.Year(), now.Month(), now.Day(), now.Hour(), now.Minute(), now.Second(), now.Nanosecond(), time.UTC)
-	switch today := w.time(time.UTC); {
-	case !r.Past && !today.After(shown):
+	if !w.time(time.UTC).After(shown) {
 		set(1)
-	case r.Past && today.After(shown):
-		set(-1)
 	}
 }
 

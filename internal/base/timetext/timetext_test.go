@@ -53,12 +53,6 @@ func TestTime(t *testing.T) {
 			t.Errorf("%q: %v, %v; want %s", text, got, err, want)
 		}
 	}
-	r.Past = true
-	for text, want := range map[string]string{"18:00": "2026-12-18T17:00:00Z", "17:15": "2026-12-19T16:15:00Z", "tomorrow 9:00": "2026-12-20T08:00:00Z"} {
-		if got, err := r.Time(text); err != nil || got.Format(time.RFC3339Nano) != want {
-			t.Errorf("%q in the past: %v, %v; want %s", text, got, err, want)
-		}
-	}
 	seoul := Reader{Now: r.Now}
 	if got, err := seoul.Time("tomorrow 09:00 Asia/Seoul"); err != nil || got.Format(time.RFC3339) != "2026-12-21T00:00:00Z" {
 		t.Errorf("tomorrow must be computed in the given zone: got %v, %v", got, err)
@@ -169,12 +163,11 @@ func FuzzTime(f *testing.F) {
 		"2026-12-24 18:00", "2026-03-29 02:30 Europe/Paris", "tomorrow 9am", "18:00 +01:00", "in 10 minutes", "@0", "1798131600", "2 days ago",
 		"0000-01-01 00:00:00.999999999 -15:59", "9999-12-31 23:59 Pacific/Apia", "+99999999999999h",
 	} {
-		f.Add(text, true)
-		f.Add(text, false)
+		f.Add(text)
 	}
-	f.Fuzz(func(t *testing.T, text string, past bool) {
+	f.Fuzz(func(t *testing.T, text string) {
 		zone, _ := Zone("America/New_York")
-		at, err := Reader{Zone: zone, Now: time.Date(2026, 11, 1, 6, 30, 0, 0, time.UTC), Past: past}.Time(text)
+		at, err := Reader{Zone: zone, Now: time.Date(2026, 11, 1, 6, 30, 0, 0, time.UTC)}.Time(text)
 		var bad *Error
 		if err != nil && (!errors.As(err, &bad) || bad.Problem == "" || bad.Remedy == "" || len(err.Error()) > 400) {
 			t.Fatalf("%q: %v has no remedy", text, err)

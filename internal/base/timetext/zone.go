@@ -52,7 +52,7 @@ func OfMachine(name string) *Error {
 func Known(name string) (*time.Location, *Error) {
 	switch {
 	case name == "":
-		return nil, &Error{Problem: "time zone is missing", Remedy: zoneRemedy, NoZone: true}
+		return nil, &Error{Problem: "time zone is missing", Remedy: zoneRemedy}
 	case strings.EqualFold(name, "local"):
 		return nil, OfMachine(name)
 	}

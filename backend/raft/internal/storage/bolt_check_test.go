@@ -232,7 +232,11 @@ func TestPageCheckReportsEntrySizes(t *testing.T) {
 	dir, _ := populatedDB(t, 3000)
 	d := mustOpen(t, dir)
 	total, entries := logBytes(t, d)
-	if found := d.logSize.total; found < total*9/10 || found > total*11/10 || len(d.logSize.sizes) != entries {
+	var found int64
+	for _, size := range d.logSize.sizes {
+		found += int64(size)
+	}
+	if found < total*9/10 || found > total*11/10 || len(d.logSize.sizes) != entries {
 		t.Errorf("%d bytes in %d entries were found, not %d in %d", found, len(d.logSize.sizes), total, entries)
 	}
 }

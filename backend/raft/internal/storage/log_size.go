@@ -34,7 +34,6 @@ type logSizeTracker struct {
 	mu                 sync.Mutex
 	first              uint64   // index of sizes[0]
 	sizes              []uint32 // entry sizes in bytes; 0 for a missing entry
-	total              int64    // sum of sizes
 	bytesSinceSnapshot int64    // sum of the sizes after snapshotIndex
 	snapshotIndex      uint64   // index of the last snapshot
 	snapshotSize       int64
@@ -90,14 +89,13 @@ func (t *logSizeTracker) recordEntry(index uint64, size int64) {
 const maxTrackedGap = 1 << 16
 
 func (t *logSizeTracker) add(at uint64, n int64) {
-	t.total += n
 	if t.first+at > t.snapshotIndex {
 		t.bytesSinceSnapshot += n
 	}
 }
 
 func (t *logSizeTracker) clear() {
-	t.sizes, t.total, t.bytesSinceSnapshot = t.sizes[:0], 0, 0
+	t.sizes, t.bytesSinceSnapshot = t.sizes[:0], 0
 }
 
 // recordDelete records the deletion of the entries from first to last. Raft deletes the oldest
