@@ -2,9 +2,8 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -18,15 +17,8 @@ func (h *host) put(ctx context.Context, bounds span) (time.Duration, error) {
 		return 0, err
 	}
 	jobs := h.config.Workload.jobs(h.config.Run, bounds)
-	var wg sync.WaitGroup
-	errs := make([]error, putters)
-	share := (len(jobs) + putters - 1) / putters
-	for i := range errs {
-		part := jobs[min(i*share, len(jobs)):min((i+1)*share, len(jobs))]
-		wg.Go(func() { errs[i] = s.Put(ctx, part...) })
-	}
-	wg.Wait()
-	if err := errors.Join(errs...); err != nil {
+	parts := slices.Collect(slices.Chunk(jobs, (len(jobs)+putters-1)/putters))
+	if err := inParallel(len(parts), func(i int) error { return s.Put(ctx, parts[i]...) }); err != nil {
 		return 0, fmt.Errorf("store the jobs: %w", err)
 	}
 	return time.Since(begun), nil

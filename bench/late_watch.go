@@ -13,14 +13,14 @@ const latenessLimit = figure.HeldP99 * time.Millisecond
 // A lateWatch counts the late and on-time starts in a window, so that a trial can be aborted as
 // soon as it cannot pass.
 type lateWatch struct {
-	from, to int64         // range of fire times, in Unix nanoseconds
-	left     atomic.Int64  // number of late starts still allowed
-	over     chan struct{} // closed when there are too many late starts
-	inTime   atomic.Int64
+	window span          // range of fire times
+	left   atomic.Int64  // number of late starts still allowed
+	over   chan struct{} // closed when there are too many late starts
+	inTime atomic.Int64
 }
 
 func newLateWatch(window span, most int) *lateWatch {
-	w := &lateWatch{from: window.From.UnixNano(), to: window.To.UnixNano(), over: make(chan struct{})}
+	w := &lateWatch{window: window, over: make(chan struct{})}
 	w.left.Store(int64(most))
 	return w
 }
@@ -28,7 +28,7 @@ func newLateWatch(window span, most int) *lateWatch {
 // observe counts one handler start. It is safe for concurrent use.
 func (w *lateWatch) observe(fire, start int64) {
 	switch {
-	case fire < w.from || fire >= w.to:
+	case !w.window.has(fire):
 	case start-fire < int64(latenessLimit):
 		w.inTime.Add(1)
 	case w.left.Add(-1) == -1:

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os/exec"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -161,28 +160,21 @@ func (f *fleet) firstAlive() *proc {
 
 // callAll sends a request to every live process concurrently and returns the responses.
 func (f *fleet) callAll(ctx context.Context, of func(i int) request) ([]response, error) {
-	var wg sync.WaitGroup
-	responses, errs := make([]response, len(f.procs)), make([]error, len(f.procs))
-	for i, p := range f.procs {
-		if !p.killed {
-			wg.Go(func() { responses[i], errs[i] = p.call(ctx, of(i)) })
+	responses := make([]response, len(f.procs))
+	err := inParallel(len(f.procs), func(i int) (err error) {
+		if p := f.procs[i]; !p.killed {
+			responses[i], err = p.call(ctx, of(i))
 		}
-	}
-	wg.Wait()
-	return responses, errors.Join(errs...)
+		return err
+	})
+	return responses, err
 }
 
 // end closes the standard input of every process and waits for the processes to exit. It kills any
 // that are still running after killAfter. It returns the errors of processes that exited
 // abnormally.
 func (f *fleet) end() error {
-	var wg sync.WaitGroup
-	errs := make([]error, len(f.procs))
-	for i, p := range f.procs {
-		wg.Go(func() { errs[i] = p.end() })
-	}
-	wg.Wait()
-	return errors.Join(errs...)
+	return inParallel(len(f.procs), func(i int) error { return f.procs[i].end() })
 }
 
 func (p *proc) end() error {

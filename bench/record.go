@@ -1,12 +1,12 @@
 package bench
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"os"
+	"slices"
 	"sync"
 	"time"
 )
@@ -37,9 +37,7 @@ func (r *recorder) add(x record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.file != nil {
-		if _, err := r.file.Write(x.append(nil)); err != nil && r.err == nil {
-			r.err = fmt.Errorf("write records: %w", err)
-		}
+		r.save(x)
 		return
 	}
 	last := len(r.chunks) - 1
@@ -86,29 +84,26 @@ func (r *recorder) stream(path string) error {
 func (r *recorder) write(path string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.file != nil {
-		return errors.Join(r.err, r.file.Close())
-	}
-	f, err := os.Create(path)
-	if err != nil {
-		return fmt.Errorf("create records: %w", err)
-	}
-	w := bufio.NewWriterSize(f, 1<<16)
-	_, err = w.WriteString(recordsMagic)
-	var b []byte
-	for _, chunk := range r.chunks {
-		for i := range chunk {
-			b = chunk[i].append(b[:0])
-			if _, werr := w.Write(b); werr != nil {
-				err = errors.Join(err, werr)
-				break
-			}
+	if r.file == nil {
+		if err := r.stream(path); err != nil {
+			return err
 		}
 	}
-	if err = errors.Join(err, w.Flush(), f.Close()); err != nil {
-		return fmt.Errorf("write records: %w", err)
+	for _, chunk := range r.chunks {
+		r.save(chunk...)
 	}
-	return nil
+	return errors.Join(r.err, r.file.Close())
+}
+
+// save appends records to the file in a single write.
+func (r *recorder) save(records ...record) {
+	b := make([]byte, 0, len(records)*recordSize)
+	for i := range records {
+		b = records[i].append(b)
+	}
+	if _, err := r.file.Write(b); err != nil && r.err == nil {
+		r.err = fmt.Errorf("write records: %w", err)
+	}
 }
 
 func (x *record) append(b []byte) []byte {
@@ -134,14 +129,22 @@ func decodeRecord(b []byte) record {
 // readRecords returns the records in a file whose fire times are within the window. A truncated
 // file is an error, because the lost records would be counted as missing triggers.
 func readRecords(path string, window span) ([]record, error) {
-	f, err := os.Open(path)
+	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("open records: %w", err)
+		return nil, fmt.Errorf("read records: %w", err)
 	}
-	defer f.Close() //nolint:errcheck // the file is read-only
-	all, err := scanRecords(bufio.NewReaderSize(f, 1<<16), window)
-	if err != nil {
-		return nil, fmt.Errorf("read records %s: %w", path, err)
+	data, ok := bytes.CutPrefix(data, []byte(recordsMagic))
+	if !ok {
+		return nil, fmt.Errorf("%s does not contain execution records in a supported format", path)
+	}
+	if rest := len(data) % recordSize; rest != 0 {
+		return nil, fmt.Errorf("the last execution record of %s is truncated (got %d bytes, want %d)", path, rest, recordSize)
+	}
+	var all []record
+	for b := range slices.Chunk(data, recordSize) {
+		if x := decodeRecord(b); window.has(x.fire) {
+			all = append(all, x)
+		}
 	}
 	return all, nil
 }
@@ -153,27 +156,6 @@ func countRecords(path string) (int, error) {
 		return 0, fmt.Errorf("count records: %w", err)
 	}
 	return int((info.Size() - int64(len(recordsMagic))) / recordSize), nil
-}
-
-func scanRecords(r io.Reader, window span) ([]record, error) {
-	magic := make([]byte, len(recordsMagic))
-	if _, err := io.ReadFull(r, magic); err != nil || string(magic) != recordsMagic {
-		return nil, errors.New("the file does not contain execution records in a supported format")
-	}
-	from, to := window.From.UnixNano(), window.To.UnixNano()
-	var all []record
-	b := make([]byte, recordSize)
-	for {
-		switch n, err := io.ReadFull(r, b); {
-		case errors.Is(err, io.EOF):
-			return all, nil
-		case err != nil:
-			return nil, fmt.Errorf("the last execution record is truncated (got %d bytes, want %d): %w", n, recordSize, err)
-		}
-		if x := decodeRecord(b); x.fire >= from && x.fire < to {
-			all = append(all, x)
-		}
-	}
 }
 
 func nanoTime(ns int64) time.Time { return time.Unix(0, ns).UTC() }

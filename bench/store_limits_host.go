@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -53,7 +52,7 @@ func (h *host) limit(ctx context.Context, o limitRequest) (*limitResponse, error
 	}
 	begun := time.Now()
 	before, _ := cpuTime()
-	err := h.together(func(c *caller) error { return c.change(ctx, o.For) })
+	err := inParallel(len(h.callers), func(i int) error { return h.callers[i].change(ctx, o.For) })
 	after, _ := cpuTime()
 	a := &limitResponse{Seconds: time.Since(begun).Seconds(), CPU: (after - before).Seconds()}
 	if err != nil {
@@ -69,21 +68,10 @@ func (h *host) limit(ctx context.Context, o limitRequest) (*limitResponse, error
 		took = append(took, c.took...)
 	}
 	a.P50, a.P99 = millis(percentile.Of(took, 50)), millis(percentile.Of(took, 99))
-	if err := h.together(func(c *caller) error { return c.remove(ctx) }); err != nil {
+	if err := inParallel(len(h.callers), func(i int) error { return h.callers[i].remove(ctx) }); err != nil {
 		return nil, fmt.Errorf("remove records: %w", err)
 	}
 	return a, nil
-}
-
-// together calls f for all callers concurrently and waits for the calls to return.
-func (h *host) together(f func(c *caller) error) error {
-	var wg sync.WaitGroup
-	errs := make([]error, len(h.callers))
-	for i, c := range h.callers {
-		wg.Go(func() { errs[i] = f(c) })
-	}
-	wg.Wait()
-	return errors.Join(errs...)
 }
 
 func (h *host) newCallers(o limitRequest) []*caller {

@@ -99,21 +99,20 @@ func (e Entrant) subject(version string, facts []figure.Fact) figure.Subject {
 	s := figure.Subject{Name: figure.Belfry, Version: version, Store: e.Name}
 	s.Tell(facts)
 	if members, err := raftMembers(e.Address, MaxPods); err == nil && members > 0 {
-		s.StoreIs = libraryOf("github.com/hashicorp/raft")
+		s.StoreIs = strings.TrimSpace("hashicorp/raft " + ModuleVersion("github.com/hashicorp/raft"))
 	}
 	return s
 }
 
-// libraryOf returns the name and version of a module linked into this binary, or "" if the version
-// is unknown.
-func libraryOf(module string) string {
+// ModuleVersion returns the version of a module linked into this binary, or "" if it is unknown.
+func ModuleVersion(module string) string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return ""
 	}
 	for _, d := range info.Deps {
 		if d.Path == module {
-			return strings.TrimPrefix(module, "github.com/") + " " + d.Version
+			return d.Version
 		}
 	}
 	return ""

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/bench/figure"
@@ -155,24 +154,15 @@ func (s *sharedTarget) clean(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	numbers := make(chan int)
-	errs := make([]error, deleters)
-	var wg sync.WaitGroup
-	for i := range errs {
-		wg.Go(func() {
-			for n := range numbers {
-				if err := client.Delete(ctx, jobID(s.run, n)); err != nil && !errors.Is(err, core.ErrNotFound) {
-					errs[i] = err // one error per goroutine is enough
-				}
+	err = inParallel(deleters, func(first int) (failed error) {
+		for n := first; n < s.jobs; n += deleters {
+			if err := client.Delete(ctx, jobID(s.run, n)); err != nil && !errors.Is(err, core.ErrNotFound) {
+				failed = err // one error per goroutine is enough
 			}
-		})
-	}
-	for n := range s.jobs {
-		numbers <- n
-	}
-	close(numbers)
-	wg.Wait()
-	if err := errors.Join(errs...); err != nil {
+		}
+		return failed
+	})
+	if err != nil {
 		return fmt.Errorf("cannot delete the jobs of benchmark run %s: %w", s.run, err)
 	}
 	return nil

@@ -59,7 +59,7 @@ const gocronNote = "locks are per job, not per fire time, so a pod that fires af
 
 func gocronSettings(lock string) []figure.Fact {
 	return facts("job", "DurationJob, WithStartAt on the fire time", "pool", strconv.Itoa(gocronPool), "concurrency", "not limited",
-		"redsync", version("github.com/go-redsync/redsync/v4"), "lock", lock)
+		"redsync", bench.ModuleVersion("github.com/go-redsync/redsync/v4"), "lock", lock)
 }
 
 func held(every time.Duration) time.Duration { return time.Duration(heldPart * float64(every)) }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/url"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -88,7 +87,7 @@ func (p *peer) config() bench.Config {
 
 // subject describes p for a figure, including the version and settings that its store reported.
 func (p *peer) subject(w *bench.Workload, told []figure.Fact) figure.Subject {
-	s := figure.Subject{Name: p.name, Version: version(p.module), Settings: p.settings(w)}
+	s := figure.Subject{Name: p.name, Version: bench.ModuleVersion(p.module), Settings: p.settings(w)}
 	if p.store != noStore {
 		s.Store = p.storeName()
 	}
@@ -112,20 +111,6 @@ func redisAddr(p *bench.PeerPod) string {
 		return p.Address // dialing will report the invalid address
 	}
 	return u.Host
-}
-
-// version returns the version of a module linked into this program, or "" if it is unknown.
-func version(module string) string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return ""
-	}
-	for _, d := range info.Deps {
-		if d.Path == module {
-			return d.Version
-		}
-	}
-	return ""
 }
 
 const (

@@ -31,24 +31,15 @@ func quartzPeer() peer {
 
 func outdated(every time.Duration) time.Duration { return time.Duration(outdatedPart * float64(every)) }
 
-// quartzTrigger adapts a job's schedule to go-quartz.
-type quartzTrigger struct {
+// quartzJob adapts a job's schedule and the benchmark handler to go-quartz.
+type quartzJob struct {
 	pod *bench.PeerPod
 	job int
 }
 
 // NextFireTime implements [quartz.Trigger].
-func (t quartzTrigger) NextFireTime(prev int64) (int64, error) {
-	return t.pod.Next(t.job, time.Unix(0, prev)).UnixNano(), nil
-}
-
-// Description implements [quartz.Trigger].
-func (t quartzTrigger) Description() string { return fmt.Sprintf("every %v", t.pod.Workload.Every) }
-
-// quartzJob adapts the benchmark handler to go-quartz.
-type quartzJob struct {
-	pod *bench.PeerPod
-	job int
+func (j quartzJob) NextFireTime(prev int64) (int64, error) {
+	return j.pod.Next(j.job, time.Unix(0, prev)).UnixNano(), nil
 }
 
 // Execute implements [quartz.Job].
@@ -61,7 +52,7 @@ func (j quartzJob) Execute(ctx context.Context) error {
 	return nil
 }
 
-// Description implements [quartz.Job].
+// Description implements [quartz.Job] and [quartz.Trigger].
 func (j quartzJob) Description() string { return strconv.Itoa(j.job) }
 
 func runQuartz(ctx context.Context, p *bench.PeerPod, ready func()) error {
@@ -71,7 +62,7 @@ func runQuartz(ctx context.Context, p *bench.PeerPod, ready func()) error {
 	}
 	for n := range p.Workload.Jobs {
 		detail := quartz.NewJobDetail(quartzJob{p, n}, quartz.NewJobKey(strconv.Itoa(n)))
-		if err := s.ScheduleJob(detail, quartzTrigger{p, n}); err != nil {
+		if err := s.ScheduleJob(detail, quartzJob{p, n}); err != nil {
 			return fmt.Errorf("add job %d: %w", n, err)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/belfry-io/belfry/bench"
 	"github.com/belfry-io/belfry/bench/figure"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 const (
@@ -50,19 +51,6 @@ type riverArgs struct {
 
 // Kind implements [river.JobArgs].
 func (riverArgs) Kind() string { return "bench" }
-
-// riverWorker adapts the benchmark handler to River.
-type riverWorker struct {
-	river.WorkerDefaults[riverArgs]
-
-	pod *bench.PeerPod
-}
-
-// Work implements [river.Worker]. It uses the job's ScheduledAt as the fire time.
-func (w *riverWorker) Work(ctx context.Context, job *river.Job[riverArgs]) error {
-	w.pod.Handle(ctx, job.Args.Job, job.ScheduledAt, job.Attempt)
-	return nil
-}
 
 // riverSchedule adapts a job's schedule to River.
 type riverSchedule struct {
@@ -130,17 +118,19 @@ func awaitRiverLeader(ctx context.Context, address string) error {
 		if elected {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, 50*time.Millisecond) {
 			return fmt.Errorf("stopped waiting for River to elect a leader: %w", ctx.Err())
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
 
 func runRiver(ctx context.Context, p *bench.PeerPod, ready func()) error {
 	workers := river.NewWorkers()
-	if err := river.AddWorkerSafely(workers, &riverWorker{pod: p}); err != nil {
+	err := river.AddWorkerSafely(workers, river.WorkFunc(func(ctx context.Context, job *river.Job[riverArgs]) error {
+		p.Handle(ctx, job.Args.Job, job.ScheduledAt, job.Attempt)
+		return nil
+	}))
+	if err != nil {
 		return fmt.Errorf("add the worker: %w", err)
 	}
 	var jobs []*river.PeriodicJob

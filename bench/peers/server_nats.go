@@ -12,23 +12,16 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/belfry-io/belfry/bench"
-	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/internal/localserver"
 )
 
-// natsServer is a nats-server process with JetStream and one work queue.
-type natsServer struct {
-	silentServer
-
-	version string
-}
-
+// startNATS starts nats-server with JetStream and one work queue.
 func startNATS(ctx context.Context) (bench.PeerStore, error) {
 	path, err := exec.LookPath("nats-server")
 	if err != nil {
 		return nil, fmt.Errorf(`%w; use "make bench-tasks", which installs the server`, err)
 	}
-	s := &natsServer{}
+	s := &silentServer{stop: syscall.SIGKILL}
 	s.Temporary, err = localserver.StartTemporary(ctx, "nats", func(dir, addr string) (*exec.Cmd, error) {
 		host, port, _ := strings.Cut(addr, ":")
 		//nolint:gosec,noctx // the path comes from LookPath, and Close stops the process
@@ -37,19 +30,20 @@ func startNATS(ctx context.Context) (bench.PeerStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.createQueue(ctx); err != nil {
+	s.address = "nats://" + s.Addr
+	if err := createNATSQueue(ctx, s); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-func (s *natsServer) createQueue(ctx context.Context) error {
+func createNATSQueue(ctx context.Context, s *silentServer) error {
 	conn, err := nats.Connect(s.Address())
 	if err != nil {
 		return fmt.Errorf("connect to NATS: %w", err)
 	}
 	defer conn.Close()
-	s.version = conn.ConnectedServerVersion()
+	s.facts = facts("NATS_version", conn.ConnectedServerVersion())
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return fmt.Errorf("open JetStream: %w", err)
@@ -63,14 +57,3 @@ func (s *natsServer) createQueue(ctx context.Context) error {
 	}
 	return nil
 }
-
-// Address implements [bench.PeerStore].
-func (s *natsServer) Address() string { return "nats://" + s.Addr }
-
-// Facts implements [bench.Meter].
-func (s *natsServer) Facts(context.Context) ([]figure.Fact, error) {
-	return facts("NATS_version", s.version), nil
-}
-
-// Close implements [bench.PeerStore].
-func (s *natsServer) Close() error { return s.Remove(syscall.SIGKILL) }

@@ -16,32 +16,26 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/internal/localserver"
 )
-
-// postgresServer is a PostgreSQL server with its default settings.
-type postgresServer struct {
-	silentServer
-
-	version string
-}
 
 // postgresConnections is the server's max_connections. It covers all pods and the server's own
 // connections.
 const postgresConnections = 800
 
-func startPostgres(ctx context.Context) (*postgresServer, error) {
+// startPostgres starts a PostgreSQL server with its default settings.
+func startPostgres(ctx context.Context) (*silentServer, error) {
 	bin, err := postgresBinaries()
 	if err != nil {
 		return nil, err
 	}
-	s := &postgresServer{}
+	s := &silentServer{stop: syscall.SIGINT}
 	s.Temporary, err = localserver.StartTemporary(ctx, "postgres", func(dir, addr string) (*exec.Cmd, error) { return postgresCommand(ctx, bin, dir, addr) })
 	if err != nil {
 		return nil, err
 	}
-	if err := s.ready(ctx); err != nil {
+	s.address = "postgres://postgres@" + s.Addr + "/postgres"
+	if err := awaitPostgres(ctx, s); err != nil {
 		return nil, errors.Join(fmt.Errorf("start PostgreSQL: %w", err), s.Close())
 	}
 	return s, nil
@@ -71,8 +65,8 @@ func postgresCommand(ctx context.Context, bin, dir, host string) (*exec.Cmd, err
 		"-c", "unix_socket_directories=", "-c", "max_connections="+strconv.Itoa(postgresConnections))), nil
 }
 
-// ready waits until the server accepts queries, and then reads its version.
-func (s *postgresServer) ready(ctx context.Context) error {
+// awaitPostgres waits until the server accepts queries, and then reads its version.
+func awaitPostgres(ctx context.Context, s *silentServer) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	return s.Await(ctx, func(ctx context.Context) error {
@@ -80,7 +74,9 @@ func (s *postgresServer) ready(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(c.QueryRow(ctx, `SELECT current_setting('server_version')`).Scan(&s.version), c.Close(ctx))
+		version, _, _ := strings.Cut(c.PgConn().ParameterStatus("server_version"), " ")
+		s.facts = facts("PostgreSQL_version", version, "settings", "defaults except max_connections")
+		return c.Close(ctx)
 	})
 }
 
@@ -132,15 +128,3 @@ func postgresMajor(path string) int {
 	}
 	return n
 }
-
-// Address implements [bench.PeerStore].
-func (s *postgresServer) Address() string { return "postgres://postgres@" + s.Addr + "/postgres" }
-
-// Facts implements [bench.Meter].
-func (s *postgresServer) Facts(context.Context) ([]figure.Fact, error) {
-	version, _, _ := strings.Cut(s.version, " ")
-	return facts("PostgreSQL_version", version, "settings", "defaults except max_connections"), nil
-}
-
-// Close implements [bench.PeerStore].
-func (s *postgresServer) Close() error { return s.Remove(syscall.SIGINT) }

@@ -47,13 +47,7 @@ func temporalPeers() []peer {
 	}}
 }
 
-// A temporalServer is Temporal's development server.
-type temporalServer struct {
-	silentServer
-
-	version string
-}
-
+// openTemporal starts Temporal's development server.
 func openTemporal(ctx context.Context) (bench.PeerStore, error) {
 	path, err := exec.LookPath("temporal")
 	if err != nil {
@@ -71,19 +65,9 @@ func openTemporal(ctx context.Context) (bench.PeerStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &temporalServer{silentServer{s}, strings.TrimSpace(string(version))}, nil
+	settings := facts("Temporal_version", strings.TrimSpace(string(version)), "database", "SQLite in memory")
+	return &silentServer{Temporary: s, address: s.Addr, facts: settings, stop: syscall.SIGTERM}, nil
 }
-
-// Address implements [bench.PeerStore].
-func (s *temporalServer) Address() string { return s.Addr }
-
-// Facts implements [bench.Meter].
-func (s *temporalServer) Facts(context.Context) ([]figure.Fact, error) {
-	return facts("Temporal_version", s.version, "database", "SQLite in memory"), nil
-}
-
-// Close implements [bench.PeerStore].
-func (s *temporalServer) Close() error { return s.Remove(syscall.SIGTERM) }
 
 // temporalWork adapts the benchmark handler to Temporal.
 type temporalWork struct{ pod *bench.PeerPod }

@@ -6,16 +6,15 @@ import (
 	"time"
 )
 
-func TestParseStat(t *testing.T) {
-	s, err := parseStat("12 (a) b) S 7 12 12 0 -1 4194560 1 2 3 4 150 50 25 75 20 0 1 0 100")
-	if err != nil || s.parent != 7 || s.cpu != 3 {
-		t.Errorf("got %+v, %v", s, err)
+func TestTreeCPU(t *testing.T) {
+	for cpu := 0.0; cpu == 0; { // the loop itself uses CPU time
+		var err error
+		if cpu, err = treeCPU(os.Getpid()); err != nil || cpu < 0 {
+			t.Fatalf("of this process: %v, %v", cpu, err)
+		}
 	}
-	if _, err := parseStat("12 (a) S 7"); err == nil {
-		t.Error("a truncated stat line was accepted")
-	}
-	if cpu, err := treeCPU(os.Getpid()); err != nil || cpu < 0 {
-		t.Errorf("of this process: %v, %v", cpu, err)
+	if _, err := treeCPU(-1); err == nil {
+		t.Error("a process that does not exist has a CPU time")
 	}
 }
 

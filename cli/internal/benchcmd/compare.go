@@ -1,6 +1,7 @@
 package benchcmd
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"os/exec"
@@ -256,11 +257,7 @@ func peerSystems(env *cmdutil.Env, names []string) ([]bench.Entrant, error) {
 			return nil, cmdutil.Usagef("--peers: %q names an unknown server; use one of %s", name, strings.Join(bench.PeerServers(), ", "))
 		}
 	}
-	path, overridden := benchPrograms(env)[peersProgram]
-	if !overridden {
-		path = peersProgram
-	}
-	path, err := exec.LookPath(path)
+	path, err := exec.LookPath(cmp.Or(benchPrograms(env)[peersProgram], peersProgram))
 	if err != nil {
 		return nil, cmdutil.Usagef("--peers: %w; to build the belfry-peers program, run \"go build -C bench/peers -o %s .\"", err, peersProgram)
 	}
@@ -275,11 +272,7 @@ func peerSystems(env *cmdutil.Env, names []string) ([]bench.Entrant, error) {
 // backends whose servers are installed.
 func availableBackends(env *cmdutil.Env, start bool) []string {
 	available := func(scheme, program string) bool {
-		path, overridden := benchPrograms(env)[program]
-		if !overridden {
-			path = program
-		}
-		_, err := exec.LookPath(path)
+		_, err := exec.LookPath(cmp.Or(benchPrograms(env)[program], program))
 		return start && err == nil && env.Backends[scheme] != nil
 	}
 	all := []string{"memory"}
