@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
@@ -59,10 +60,8 @@ var errChunkMissing = errors.New("the notification state changed while it was be
 // starts with an empty state and reports the current problems again.
 func (n *Notifier) chunksLost(ctx context.Context, m *state) bool {
 	const staleReads = 2 * time.Second // see core.Store
-	select {
-	case <-ctx.Done():
+	if !ctxtime.Sleep(ctx, staleReads) {
 		return false
-	case <-time.After(staleReads):
 	}
 	recs, err := n.store.Get(ctx, core.GetQuery{Keys: []string{notifykey.StateKey}})
 	return err == nil && recs[0].Version == m.record.Version && errors.Is(n.readChunks(ctx, &state{Chunks: m.Chunks}), errChunkMissing)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/rpc"
 )
 
@@ -122,14 +123,7 @@ func (a *api) authenticate(next http.Handler) http.Handler {
 // watchAccess cancels a long request, such as a stream, when its credentials lose their access. It
 // returns when the request's context ends.
 func (a *api) watchAccess(r *http.Request, access core.Access, cancel context.CancelCauseFunc) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-r.Context().Done():
-			return
-		case <-tick.C:
-		}
+	for ctxtime.Sleep(r.Context(), time.Second) {
 		// While the store is down, the request cannot read anything new either.
 		if u, err := a.identify(r); matchesNoToken(err) || err == nil && !reflect.DeepEqual(u.access, access) {
 			cancel(fmt.Errorf("%w: the token has been revoked or has expired", core.ErrForbidden))

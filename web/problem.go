@@ -60,22 +60,18 @@ type fieldProblem struct {
 	Remedy  string `json:"remedy,omitempty"`
 }
 
-// problemKinds maps errors to the problem types that clients can distinguish. The first match
-// applies.
-func problemKinds() []struct {
+type problemKind struct {
 	err    error
 	status int
 	name   string
 	title  string
 	remedy string
-} {
-	return []struct {
-		err    error
-		status int
-		name   string
-		title  string
-		remedy string
-	}{
+}
+
+// problemKinds maps errors to the problem types that clients can distinguish. The first match
+// applies.
+func problemKinds() []problemKind {
+	return []problemKind{
 		{errHost, http.StatusMisdirectedRequest, "other-host", "Host name not allowed", "use localhost, or add the name to --http-hosts (in Go: web.Options.Hosts)"},
 		{errOrigin, http.StatusForbidden, "other-origin", "Cross-origin request rejected", "use the dashboard's own pages; a reverse proxy must forward Host with its port (nginx: proxy_set_header Host $http_host)"},
 		{errReadOnly, http.StatusForbidden, "read-only", "Read-only access", "ask an administrator for read-write access"},

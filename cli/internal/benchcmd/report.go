@@ -3,7 +3,6 @@ package benchcmd
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -138,15 +137,11 @@ func readFigures(env *cmdutil.Env, names []string) ([]*figure.File, error) {
 }
 
 func readFigureFile(env *cmdutil.Env, name string) (*figure.File, error) {
-	in := env.Stdin
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return nil, cmdutil.Usagef("%w", err)
-		}
-		defer f.Close() //nolint:errcheck // the file is only read
-		in = f
+	in, done, err := env.OpenInput(name)
+	if err != nil {
+		return nil, cmdutil.Usagef("%w", err)
 	}
+	defer done()
 	f, err := figure.Read(textfile.Reader(in))
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: fmt.Errorf("%s: %w", name, err)}

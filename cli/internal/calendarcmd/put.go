@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -145,15 +144,11 @@ func without(days, others []core.DayOff) []core.DayOff {
 }
 
 func readDaysOff(env *cmdutil.Env, c *cli.Context, name string) (*daysoff.File, error) {
-	in := env.Stdin
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return nil, cmdutil.Usagef("cannot read the calendar: %w; give the path of a calendar file, or \"-\" for standard input", err)
-		}
-		defer f.Close() //nolint:errcheck // the file is only read
-		in = f
+	in, done, err := env.OpenInput(name)
+	if err != nil {
+		return nil, cmdutil.Usagef("cannot read the calendar: %w; give the path of a calendar file, or \"-\" for standard input", err)
 	}
+	defer done()
 	file, err := daysoff.Read(c.Context, cmdutil.DisplayName(name), in, daysoff.Options{
 		Now: time.Now(), Include: c.StringSlice("include"), Exclude: c.StringSlice("exclude"), Zone: c.String("tz"),
 	})

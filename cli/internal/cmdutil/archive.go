@@ -35,10 +35,8 @@ func (env *Env) Setting(c *cli.Context, flag, variable string) string {
 // so the programs of exec jobs do not inherit them.
 func (env *Env) ArchiveOptions() *archive.Options {
 	get := func(name string) string {
-		if value, ok := env.LookupEnv(EnvArchive + "_" + name); ok {
-			return value
-		}
-		return ""
+		value, _ := env.LookupEnv(EnvArchive + "_" + name)
+		return value
 	}
 	return &archive.Options{
 		AccessKey: get("ACCESS_KEY"), SecretKey: get("SECRET_KEY"), SessionToken: get("SESSION_TOKEN"),

@@ -8,17 +8,25 @@ import (
 	"github.com/belfry-io/belfry/internal/base/textfile"
 )
 
+// OpenInput opens the named file, or standard input for "-". Call done after reading.
+func (env *Env) OpenInput(name string) (in io.Reader, done func(), err error) {
+	if name == "-" {
+		return env.Stdin, func() {}, nil
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	return f, func() { _ = f.Close() }, nil // the file is only read
+}
+
 // ReadInput reads a file, or standard input if name is "-".
 func (env *Env) ReadInput(name string, limit int64) ([]byte, error) {
-	in := env.Stdin
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return nil, err //nolint:wrapcheck // the error already names the file and the operation
-		}
-		defer f.Close() //nolint:errcheck // the file is only read
-		in = f
+	in, done, err := env.OpenInput(name)
+	if err != nil {
+		return nil, err
 	}
+	defer done()
 	data, err := textfile.ReadAll(in, limit)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", DisplayName(name), err)

@@ -187,13 +187,7 @@ func nameWidth(v *view) int {
 }
 
 // pad truncates or pads text to width.
-func pad(text string, width int) string {
-	n := utf8.RuneCountInString(text)
-	if n > width {
-		return string([]rune(text)[:width])
-	}
-	return text + strings.Repeat(" ", width-n)
-}
+func pad(text string, width int) string { return fmt.Sprintf("%-*.*s", width, width, text) }
 
 // roundLatency rounds a latency to a precision that is above the measurement noise.
 func roundLatency(d time.Duration) time.Duration {

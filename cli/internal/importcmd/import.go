@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -53,28 +52,25 @@ func importOptions(c *cli.Context) (importer.Options, error) {
 
 // convertFile converts the FILE argument using read, and prints the result.
 func convertFile(env *cmdutil.Env, c *cli.Context, read func(string, io.Reader, importer.Options) (*importer.Result, error)) error {
-	args, err := cmdutil.Arguments(c, "FILE")
-	if err != nil {
-		return err
-	}
 	opts, err := importOptions(c)
 	if err != nil {
 		return err
 	}
-	name, in := "", env.Stdin
-	if args[0] != "-" {
-		f, err := os.Open(args[0])
-		if err != nil {
-			return cmdutil.Usagef("%w; give a file name, or \"-\" for standard input", err)
-		}
-		defer f.Close() //nolint:errcheck // the file is only read
-		name, in = args[0], f
+	file := c.Args().First()
+	in, done, err := env.OpenInput(file)
+	if err != nil {
+		return cmdutil.Usagef("%w; give a file name, or \"-\" for standard input", err)
+	}
+	defer done()
+	name := file
+	if file == "-" {
+		name = ""
 	}
 	result, err := read(name, in, opts)
 	if err != nil {
-		return importError(cmdutil.DisplayName(args[0]), err)
+		return importError(cmdutil.DisplayName(file), err)
 	}
-	return printResult(env, cmdutil.DisplayName(args[0]), result)
+	return printResult(env, cmdutil.DisplayName(file), result)
 }
 
 func importError(file string, err error) error {

@@ -162,7 +162,7 @@ func (x *canceller) endBackfills(ctx context.Context) error {
 func (x *canceller) only(ctx context.Context, status *core.JobStatus) error {
 	switch runs := status.Pending; {
 	case len(runs) > 1:
-		return cmdutil.Usagef("job %q has %d unfinished runs; select one with \"--run %s\", or cancel all of them with \"--all\"", x.job, len(runs), exactTime(runs[0].Fire))
+		return cmdutil.Usagef("job %q has %d unfinished runs; select one with \"--run %s\", or cancel all of them with \"--all\"", x.job, len(runs), explain.Instant(runs[0].Fire))
 	case len(runs) == 1:
 		return x.run(ctx, &runs[0])
 	case len(status.Fills) > 0:
@@ -250,6 +250,3 @@ func (x *canceller) table(w io.Writer) {
 		output.Row(w, r.Change, r.Job, explain.UTC(r.Fire), r.Remark)
 	}
 }
-
-// exactTime formats a fire time at full precision.
-func exactTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }

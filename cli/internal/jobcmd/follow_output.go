@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/cliptext"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
@@ -44,7 +45,7 @@ func (l *liveOutput) next(o core.Output, now time.Time) []string {
 		l.screen.skip(missed)
 	}
 	if text != "" || missed > 0 {
-		l.wrote, l.seen = o.Wrote, toValidUTF8(strings.TrimLeftFunc(o.Text, func(r rune) bool { return r == utf8.RuneError }))
+		l.wrote, l.seen = o.Wrote, cliptext.Valid(strings.TrimLeftFunc(o.Text, func(r rune) bool { return r == utf8.RuneError }))
 	}
 	return l.screen.update(text, now)
 }
@@ -103,6 +104,3 @@ func linesOf(text string, format termtext.Format) []string {
 	lines, _ := explain.FormatOutput(text, explain.AllLines, format)
 	return lines
 }
-
-// toValidUTF8 replaces each invalid byte with U+FFFD, as stored outcomes do.
-func toValidUTF8(text string) string { return strings.Map(func(r rune) rune { return r }, text) }

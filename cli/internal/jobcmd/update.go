@@ -76,7 +76,8 @@ func runUpdate(env *cmdutil.Env, c *cli.Context, definition []cli.Flag) error {
 	if err != nil {
 		return err
 	}
-	if !anySet(c, definition) && c.NArg() == 1 {
+	isSet := func(f cli.Flag) bool { return c.IsSet(f.Names()[0]) }
+	if !slices.ContainsFunc(definition, isSet) && c.NArg() == 1 {
 		return cmdutil.Usagef("no fields were given, so there is nothing to change; see \"%s --help\"", c.Command.HelpName)
 	}
 	result := redefinition{Job: id, Change: "updated", stored: true}
@@ -157,15 +158,6 @@ func (a *redefinition) warningRows(w io.Writer) {
 	for _, warning := range a.Warnings() {
 		fmt.Fprintln(w, "  warning:", output.Cell(warning))
 	}
-}
-
-func anySet(c *cli.Context, flags []cli.Flag) bool {
-	for _, f := range flags {
-		if c.IsSet(f.Names()[0]) {
-			return true
-		}
-	}
-	return false
 }
 
 // printDefinition reads the job back after a change and prints the result.

@@ -11,9 +11,7 @@ import (
 // LiveRemark returns the text of the REMARK column for a run that has not ended.
 func LiveRemark(r *core.RunStatus) string {
 	text := explain.NonEmpty(r.Params.String())
-	if nominal := explain.Backfilled(r.Cause, r.Nominal); nominal != "" {
-		text = append(text, nominal)
-	}
+	text = append(text, explain.NonEmpty(explain.Backfilled(r.Cause, r.Nominal))...)
 	switch {
 	case r.Cancel != "":
 		text = append(text, "is being cancelled: "+r.Cancel)
@@ -30,9 +28,7 @@ func LiveRemark(r *core.RunStatus) string {
 // OutcomeRemark returns the text of the REMARK column for an outcome.
 func OutcomeRemark(o core.Outcome) string {
 	text := explain.NonEmpty(o.Params.String())
-	if nominal := explain.Backfilled(o.Cause, o.Nominal); nominal != "" {
-		text = append(text, nominal)
-	}
+	text = append(text, explain.NonEmpty(explain.Backfilled(o.Cause, o.Nominal))...)
 	if o.Count > 1 {
 		text = append(text, fmt.Sprintf("%d fire times, through %s", o.Count, explain.UTC(o.Through)))
 	}

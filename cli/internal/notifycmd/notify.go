@@ -42,9 +42,6 @@ does, a second notification resolves the test incident. The exit code is 1 if an
 }
 
 func runTest(env *cmdutil.Env, c *cli.Context) error {
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	if _, err := cmdutil.OutputFormat(c); err != nil {
 		return err
 	}

@@ -23,23 +23,8 @@ func ShellWord(text string) string { return explain.ShellQuote(Cell(text)) }
 // totals.
 const MaxRows = 1000
 
-// MaxNamed is the maximum number of jobs that a NameList shows by name.
+// MaxNamed is the maximum number of jobs that an abbreviated list shows by name.
 const MaxNamed = 5
-
-// A NameList is a list of job IDs that prints only its first few entries.
-type NameList struct {
-	IDs   []string
-	named []string // display text of the first MaxNamed entries
-}
-
-// Add appends id to the list. For the first few entries, String prints the text argument.
-func (c *NameList) Add(id, text string) {
-	if c.IDs = append(c.IDs, id); len(c.IDs) <= MaxNamed {
-		c.named = append(c.named, text)
-	}
-}
-
-func (c *NameList) String() string { return FirstOf(c.named, len(c.IDs)) }
 
 // FirstOf joins the first names of a list that has total entries, and appends the number of omitted
 // entries.
@@ -52,13 +37,7 @@ func FirstOf(first []string, total int) string {
 }
 
 // Abbreviate joins the first few IDs and appends the number of omitted IDs.
-func Abbreviate(ids []string) string {
-	var c NameList
-	for _, id := range ids {
-		c.Add(id, id)
-	}
-	return c.String()
-}
+func Abbreviate(ids []string) string { return FirstOf(ids[:min(len(ids), MaxNamed)], len(ids)) }
 
 // Milliseconds returns d as a fractional number of milliseconds.
 func Milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -65,7 +65,7 @@ func newPodPlan(env *cmdutil.Env, c *cli.Context) (*podPlan, error) {
 	plan := &podPlan{
 		prune: c.Bool("prune"), wait: c.Duration(cmdutil.FlagWait), evidence: c.String("evidence"), length: c.Duration("for"), settle: c.Duration("settle"),
 		options: core.Options{
-			Name: podName(env, c), Version: env.Version, Concurrency: c.Int("concurrency"), Queues: cmdutil.ParseList(c.String("queues")),
+			Name: env.Setting(c, "name", envPodName), Version: env.Version, Concurrency: c.Int("concurrency"), Queues: cmdutil.ParseList(c.String("queues")),
 			SessionTTL: c.Duration("session-ttl"), Drain: drainTimeout(c), Adopt: c.String("on-rollback") == RollbackAdopt, Standby: c.Bool("standby"), Logger: log,
 		},
 	}
@@ -176,16 +176,6 @@ func drainTimeout(c *cli.Context) time.Duration {
 		return -1
 	}
 	return c.Duration("drain")
-}
-
-// podName returns --name or its environment variable. If it returns "", the caller uses defaultName
-// after the store is open.
-func podName(env *cmdutil.Env, c *cli.Context) string {
-	if c.IsSet("name") {
-		return c.String("name")
-	}
-	name, _ := env.LookupEnv(envPodName)
-	return name
 }
 
 // podLabels returns the labels from --label, or else from the environment.

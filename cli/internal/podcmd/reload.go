@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/jobsync"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // reloadInterval is how often --reload polls the job file. Polling follows the symbolic links of a
@@ -69,14 +70,7 @@ func (plan *podPlan) reloadOnChange(ctx context.Context, s *core.Scheduler) {
 	if w == nil {
 		return
 	}
-	tick := time.NewTicker(reloadInterval)
-	defer tick.Stop()
-	for previous := w.loaded; ; tick.Reset(reloadInterval) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for previous := w.loaded; ctxtime.Sleep(ctx, reloadInterval); {
 		version := versionOf(w.path)
 		settled := version.equal(previous)
 		if previous = version; !settled || version.equal(w.loaded) {

@@ -41,9 +41,6 @@ change the exit code; use belfry doctor for a check.
 }
 
 func run(env *cmdutil.Env, c *cli.Context) error {
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 		queues, err := s.Queues(ctx)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/raft"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 func transferCommand(env *cmdutil.Env) *cli.Command {
@@ -82,8 +83,6 @@ func successor(status *raft.Status, name string) (string, error) {
 
 // awaitLeader waits until a member other than before is the leader.
 func awaitLeader(ctx context.Context, r Cluster, before string) (*leaderInfo, error) {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		status, err := r.Status(ctx)
 		if err == nil {
@@ -91,10 +90,8 @@ func awaitLeader(ctx context.Context, r Cluster, before string) (*leaderInfo, er
 				return &leaderInfo{ID: m.ID, Addr: m.Addr, Term: status.Term}, nil
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, 100*time.Millisecond) {
 			return nil, errors.Join(ctx.Err(), err)
-		case <-tick.C:
 		}
 	}
 }

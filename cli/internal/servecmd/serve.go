@@ -41,9 +41,6 @@ Other accounts need a token from belfry token create. Any other --http address r
 
 func runServe(env *cmdutil.Env, c *cli.Context) error {
 	env.UseNonBlockingLog()
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	log, err := env.NewLogger(c.String("log-level"), c.String("log-format"))
 	if err != nil {
 		return err

@@ -99,13 +99,9 @@ func taskRow(w io.Writer, task *core.JobStatus, now time.Time) {
 	} else if o := explain.TaskOutcome(task); o != nil {
 		start, remark = o.Fire, jobtext.OutcomeRemark(*o)
 	}
-	when := "-"
-	if !start.IsZero() {
-		when = explain.UTC(start)
-	}
 	state := task.TaskState(now).String()
 	if outcome := explain.TaskDetail(task); len(task.Pending) == 0 && outcome != "" && outcome != state {
 		remark = strings.TrimSuffix(outcome+": "+remark, ": ")
 	}
-	output.Row(w, task.ID, state, when, cmp.Or(task.Queue, core.DefaultQueue), remark)
+	output.Row(w, task.ID, state, explain.UTC(start), cmp.Or(task.Queue, core.DefaultQueue), remark)
 }

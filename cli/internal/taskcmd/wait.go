@@ -34,14 +34,12 @@ The exit code is 0 if the task succeeded, 4 if it did not, and 5 if it outlasted
 }
 
 func runWait(env *cmdutil.Env, c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "TASK")
-	if err == nil {
-		err = checkFor(c)
-	}
-	if err != nil {
+	if err := checkFor(c); err != nil {
 		return err
 	}
-	return env.WithClient(c, func(ctx context.Context, s client.Client) error { return awaitOutcome(ctx, env, c, s, args[0]) })
+	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
+		return awaitOutcome(ctx, env, c, s, c.Args().First())
+	})
 }
 
 func checkFor(c *cli.Context) error {

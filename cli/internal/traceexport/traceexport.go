@@ -67,10 +67,7 @@ func traceChoices(env *cmdutil.Env, log *slog.Logger, name string, supported ...
 // otelSetting returns the value of an environment variable, trimmed and in lower case, or "" if it
 // is unset.
 func otelSetting(env *cmdutil.Env, name string) string {
-	value, ok := env.LookupEnv(name)
-	if !ok {
-		return ""
-	}
+	value, _ := env.LookupEnv(name)
 	return strings.ToLower(strings.TrimSpace(value))
 }
 

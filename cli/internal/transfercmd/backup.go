@@ -41,11 +41,7 @@ type savedBackup struct {
 }
 
 func runBackup(env *cmdutil.Env, c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "FILE")
-	if err != nil {
-		return err
-	}
-	result := &savedBackup{File: args[0]}
+	result := &savedBackup{File: c.Args().First()}
 	if result.File == "-" && output.IsTerminal(env.Stdout) {
 		return cmdutil.Usagef("cannot write a binary backup to a terminal; give a file name, or redirect standard output")
 	}

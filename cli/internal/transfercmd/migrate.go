@@ -93,9 +93,6 @@ func printWarnings(w io.Writer, warnings []string) {
 var errDryRun = errors.New("dry run")
 
 func runMigrate(env *cmdutil.Env, c *cli.Context) error {
-	if _, err := cmdutil.Arguments(c); err != nil {
-		return err
-	}
 	if c.Bool("abandon") {
 		return runAbandon(env, c)
 	}

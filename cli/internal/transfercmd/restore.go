@@ -50,15 +50,11 @@ Other tasks, retries and downstream runs that were waiting during the backup run
 }
 
 func runRestore(env *cmdutil.Env, c *cli.Context) error {
-	args, err := cmdutil.Arguments(c, "FILE")
-	if err != nil {
-		return err
-	}
 	missed := c.String("missed")
 	if missed != missedSkip && missed != missedMisfire {
 		return cmdutil.Usagef("--missed: unknown action %q; use %s or %s", missed, missedSkip, missedMisfire)
 	}
-	file, err := openBackup(env, args[0])
+	file, err := openBackup(env, c.Args().First())
 	if err != nil {
 		return err
 	}
