@@ -85,8 +85,8 @@ func encodeRecords(records []record) []byte {
 	for i := range records {
 		r := &records[i]
 		data = binary.BigEndian.AppendUint64(append(data, r.shard), uint64(r.Time.UnixNano()))
-		data = append(binary.BigEndian.AppendUint32(data, uint32(len(r.ID))), r.ID...)     //nolint:gosec // maxEntry limits the length
-		data = append(binary.BigEndian.AppendUint32(data, uint32(len(r.Data))), r.Data...) //nolint:gosec // maxEntry limits the length
+		data = append(binary.BigEndian.AppendUint32(data, uint32(len(r.ID))), r.ID...)
+		data = append(binary.BigEndian.AppendUint32(data, uint32(len(r.Data))), r.Data...)
 	}
 	return data
 }
@@ -101,7 +101,7 @@ func decodeRecords(data []byte) ([]record, error) {
 		}
 		r := record{
 			shard: data[0],
-			Time:  time.Unix(0, int64(binary.BigEndian.Uint64(data[1:]))).UTC(), //nolint:gosec // see encodeRecords
+			Time:  time.Unix(0, int64(binary.BigEndian.Uint64(data[1:]))).UTC(),
 		}
 		data = data[9:]
 		var fields [2][]byte

@@ -80,7 +80,7 @@ func (c *compaction) run(ctx context.Context, folder string) error {
 
 // fullTiers returns the objects in and below the largest tier of sizes that is worth merging.
 func fullTiers(objects []object) []object {
-	tierOf := func(o object) int { return bits.Len64(uint64(o.size/4097)) / 2 } //nolint:gosec // a size is not negative
+	tierOf := func(o object) int { return bits.Len64(uint64(o.size/4097)) / 2 }
 	counts := map[int]int{}
 	top := -1
 	for _, o := range objects {

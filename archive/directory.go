@@ -46,12 +46,12 @@ func (d directory) put(ctx context.Context, key string, data []byte) (err error)
 
 func writeFile(name string, data []byte) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
-		return err //nolint:wrapcheck // put wraps the error
+		return err
 	}
 	temp := name + tempMark + rand.Text()[:8]
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640) //nolint:gosec // the pod's group may read the archive
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
 	if err != nil {
-		return err //nolint:wrapcheck // put wraps the error
+		return err
 	}
 	_, err = f.Write(data)
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
@@ -60,7 +60,7 @@ func writeFile(name string, data []byte) error {
 	if err != nil {
 		_ = os.Remove(temp) // on failure, expiry removes the file
 	}
-	return err //nolint:wrapcheck // put wraps the error
+	return err
 }
 
 func wrapFile(err error) error {
@@ -128,7 +128,7 @@ func (d directory) visit(ctx context.Context, folder string, yield func(object) 
 		switch {
 		case errors.Is(statErr, fs.ErrNotExist): // a reader must notice that compaction has replaced the object
 		case statErr != nil:
-			return statErr //nolint:wrapcheck // walk wraps the error
+			return statErr
 		case !info.Mode().IsRegular():
 			continue
 		default:
@@ -155,7 +155,7 @@ func (d directory) readFolder(folder string) ([]fs.DirEntry, error) {
 		entries = append(entries, again...)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err //nolint:wrapcheck // walk wraps the error
+		return nil, err
 	}
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 	return slices.CompactFunc(entries, func(a, b fs.DirEntry) bool { return a.Name() == b.Name() }), nil

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // see bucket.put
+	"crypto/md5"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -126,7 +126,7 @@ func (*bucket) blockSize() int64 { return 0 }
 func (b *bucket) put(ctx context.Context, key string, data []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	sum := md5.Sum(data) //nolint:gosec // S3 defines the checksum; the client would allocate a buffer to compute it
+	sum := md5.Sum(data)
 	info, err := minio.Core{Client: b.client}.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), int64(len(data)),
 		base64.StdEncoding.EncodeToString(sum[:]), "", minio.PutObjectOptions{ContentType: "application/zstd", DisableContentSha256: true})
 	if info.VersionID != "" && info.VersionID != "null" {

@@ -80,7 +80,7 @@ func (b *bucket) deleteTogether(ctx context.Context, objects []minio.ObjectInfo)
 	defer cancel()
 	results, err := b.client.RemoveObjectsWithIter(ctx, b.name, slices.Values(objects), minio.RemoveObjectsOptions{})
 	if err != nil {
-		return nil, err //nolint:wrapcheck // delete wraps it
+		return nil, err
 	}
 	return slices.Collect(results), ctx.Err()
 }
@@ -92,7 +92,7 @@ func (b *bucket) deleteOne(ctx context.Context, o minio.ObjectInfo) (minio.Remov
 	defer cancel()
 	err := b.client.RemoveObject(ctx, b.name, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID})
 	if err != nil && minio.ToErrorResponse(err).StatusCode == 0 {
-		return minio.RemoveObjectResult{}, err //nolint:wrapcheck // delete wraps it
+		return minio.RemoveObjectResult{}, err
 	}
 	return minio.RemoveObjectResult{ObjectName: o.Key, Err: err}, nil
 }

@@ -130,7 +130,6 @@ func (s *segment) appendEntry(entries []byte, c *packedChunk, frameLength int64)
 	s.shards.add(c.run.shard())
 
 	entries = append(entries, c.run.job[:]...)
-	//nolint:gosec // no value is negative, and the token keeps its bits
 	for _, n := range []int64{fire, int64(c.attempt), int64(c.token), c.offset, c.size, c.line, c.lines, c.flags, frameLength} {
 		entries = binary.AppendUvarint(entries, uint64(n))
 	}
@@ -151,7 +150,7 @@ func (s *segment) decodeIndex(entries []byte, visit func(runID, chunk)) error {
 			if length <= 0 || n >= 1<<59 && i != 2 { // only the token may use all bits
 				return errBadIndex
 			}
-			fields[i] = int64(n) //nolint:gosec // checked above
+			fields[i] = int64(n)
 			entries = entries[length:]
 		}
 		if frameLength := fields[8]; frameLength > 0 {
@@ -161,7 +160,7 @@ func (s *segment) decodeIndex(entries []byte, visit func(runID, chunk)) error {
 		run.fire = s.day.UnixMicro() + fields[0]
 		c := chunk{
 			attempt: int(fields[1]),
-			token:   uint64(fields[2]), //nolint:gosec // see appendEntry
+			token:   uint64(fields[2]),
 			offset:  fields[3],
 			size:    fields[4],
 			line:    fields[5],

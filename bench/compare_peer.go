@@ -32,7 +32,7 @@ func (v *comparisonRun) peer(ctx context.Context, t task) (figure.Figure, error)
 		args = append(args, "-task-workload", w.TaskLoad, "-task-timeout", w.TaskTimeout.String())
 	}
 	var out, stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, t.system.Program, args...) //nolint:gosec // the user chose this program
+	cmd := exec.CommandContext(ctx, t.system.Program, args...)
 	cmd.Stdout, cmd.Stderr = &out, &stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets the program stop its server
 	cmd.WaitDelay = peerStopTimeout

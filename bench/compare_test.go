@@ -334,7 +334,7 @@ func peerForTest(t *testing.T, text string, code int) (program string, asked fun
 	script := fmt.Sprintf("#!/bin/sh\necho \"$@\" >>%s\necho first >&2\necho 'last words' >&2\ncat <<'end'\n%s\nend\nexit %d\n", notes, text, code)
 	syscall.ForkLock.RLock() // a concurrent fork would keep the file open for writing and cause ETXTBSY
 	defer syscall.ForkLock.RUnlock()
-	if err := os.WriteFile(program, []byte(script), 0o700); err != nil { //nolint:gosec // the script must be executable
+	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	return program, func() string {

@@ -166,7 +166,7 @@ func (v *browser) get(ctx context.Context, path, accept string) error {
 	q.Header.Set("Authorization", "Bearer "+v.token)
 	answer, err := v.client.Do(q)
 	if err != nil {
-		return err //nolint:wrapcheck // the error already contains the URL
+		return err
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {

@@ -6,5 +6,5 @@ import "os"
 
 // syncData syncs all of f, because this platform may lack fdatasync.
 func syncData(f *os.File) error {
-	return f.Sync() //nolint:wrapcheck // the error already names the operation and the file
+	return f.Sync()
 }

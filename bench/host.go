@@ -305,7 +305,7 @@ func (p *pod) handler(takes time.Duration) core.Handler {
 	return func(ctx context.Context, run core.Run) error {
 		start := time.Now().UnixNano()
 		return p.execute(ctx, record{
-			job: jobNumber(run.Job), attempt: uint32(run.Attempt), fire: run.Fire.UnixNano(), start: start, token: run.Token, //nolint:gosec // attempt numbers are small and positive
+			job: jobNumber(run.Job), attempt: uint32(run.Attempt), fire: run.Fire.UnixNano(), start: start, token: run.Token,
 		}, takes)
 	}
 }

@@ -63,7 +63,7 @@ func residentMemory() int64 {
 	}
 	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(s)
-	return int64(s[0].Value.Uint64() - s[1].Value.Uint64()) //nolint:gosec // a memory size fits in an int64
+	return int64(s[0].Value.Uint64() - s[1].Value.Uint64())
 }
 
 // liveHeap returns the bytes of this process's reachable heap objects.
@@ -72,7 +72,7 @@ func liveHeap() int64 {
 	runtime.GC() // a sync.Pool keeps its contents for one collection
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(s)
-	return int64(s[0].Value.Uint64()) //nolint:gosec // a memory size fits in an int64
+	return int64(s[0].Value.Uint64())
 }
 
 // ticksPerSecond is the unit of /proc/stat (USER_HZ), which is fixed on Linux.

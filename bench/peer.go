@@ -91,7 +91,6 @@ func (p *PeerPod) Handle(ctx context.Context, job int, fire time.Time, attempt i
 		fire = p.inferFireTime(job, start)
 	}
 	at := fire.UnixNano()
-	//nolint:gosec // all values are non-negative, and job and attempt are small
 	_ = p.pod.execute(ctx, record{job: uint32(job), attempt: uint32(attempt), fire: at, start: start.UnixNano(), token: uint64(at)}, p.Workload.Handler)
 }
 

@@ -109,9 +109,9 @@ func (r *recorder) save(records ...record) {
 func (x *record) append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, x.job)
 	b = binary.LittleEndian.AppendUint32(b, x.attempt)
-	b = binary.LittleEndian.AppendUint64(b, uint64(x.fire))  //nolint:gosec // decodeRecord reverses the conversion
-	b = binary.LittleEndian.AppendUint64(b, uint64(x.start)) //nolint:gosec // as above
-	b = binary.LittleEndian.AppendUint64(b, uint64(x.end))   //nolint:gosec // as above
+	b = binary.LittleEndian.AppendUint64(b, uint64(x.fire))
+	b = binary.LittleEndian.AppendUint64(b, uint64(x.start))
+	b = binary.LittleEndian.AppendUint64(b, uint64(x.end))
 	return binary.LittleEndian.AppendUint64(b, x.token)
 }
 
@@ -119,9 +119,9 @@ func decodeRecord(b []byte) record {
 	return record{
 		job:     binary.LittleEndian.Uint32(b),
 		attempt: binary.LittleEndian.Uint32(b[4:]),
-		fire:    int64(binary.LittleEndian.Uint64(b[8:])),  //nolint:gosec // the value was encoded from an int64
-		start:   int64(binary.LittleEndian.Uint64(b[16:])), //nolint:gosec // as above
-		end:     int64(binary.LittleEndian.Uint64(b[24:])), //nolint:gosec // as above
+		fire:    int64(binary.LittleEndian.Uint64(b[8:])),
+		start:   int64(binary.LittleEndian.Uint64(b[16:])),
+		end:     int64(binary.LittleEndian.Uint64(b[24:])),
 		token:   binary.LittleEndian.Uint64(b[32:]),
 	}
 }

@@ -96,7 +96,7 @@ func (r *run) cleanUp(ctx context.Context) error {
 		errs = append(errs, r.target.close())
 	}
 	if r.dir != "" {
-		errs = append(errs, os.RemoveAll(r.dir)) //nolint:gosec // open created this directory
+		errs = append(errs, os.RemoveAll(r.dir))
 	}
 	return errors.Join(errs...)
 }

@@ -63,7 +63,7 @@ func (p *pod) serveTasks(s *core.Scheduler, queue string, spec taskLoadSpec) {
 	p.submitBatch = func(ctx context.Context, from, to int, length time.Duration) error {
 		tasks := make([]core.Task, to-from)
 		for i := range tasks {
-			args := TaskArgs{Number: uint32(from + i), Submitted: time.Now().UnixNano(), Length: length} //nolint:gosec // Workload.Validate limits the number of tasks
+			args := TaskArgs{Number: uint32(from + i), Submitted: time.Now().UnixNano(), Length: length}
 			tasks[i] = taskOf(args, time.Time{})
 		}
 		_, err := s.EnqueueAll(ctx, tasks)
@@ -94,7 +94,7 @@ func (p *pod) submitRandom(ctx context.Context, phase taskPhase) (span, error) {
 		if err := wait(ctx, at-time.Since(begun)); err != nil {
 			return span{}, err
 		}
-		args := TaskArgs{Number: uint32(n), Submitted: time.Now().UnixNano(), Length: length} //nolint:gosec // Workload.Validate limits the number of tasks
+		args := TaskArgs{Number: uint32(n), Submitted: time.Now().UnixNano(), Length: length}
 		if err := p.submit(ctx, args, time.Time{}); err != nil {
 			return span{}, fmt.Errorf("submit a task: %w", err)
 		}
@@ -162,7 +162,7 @@ func (p *pod) submitOne(ctx context.Context, phase taskPhase, i int, begun time.
 	if phase.Later {
 		at = submitted.Add(farFuture)
 	}
-	err := p.submit(ctx, TaskArgs{Number: uint32(phase.From + i), Submitted: submitted.UnixNano(), Length: phase.Length}, at) //nolint:gosec // Workload.Validate limits the number of tasks
+	err := p.submit(ctx, TaskArgs{Number: uint32(phase.From + i), Submitted: submitted.UnixNano(), Length: phase.Length}, at)
 	if phase.Timed {
 		p.callTimes = append(p.callTimes, time.Since(submitted))
 	}

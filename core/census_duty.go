@@ -200,7 +200,7 @@ func (t *censusTaker) follow(ctx context.Context) error {
 // that missed its job.
 func (t *censusTaker) mayHaveMissed(spec *jobdef.Spec, state *step.State) bool {
 	counted := cmp.Or(t.Done, &t.Pass).Began
-	return spec == nil || state.Mode != step.ModeEnabled || spec.Rev >= uint64(counted) //nolint:gosec // a positive time
+	return spec == nil || state.Mode != step.ModeEnabled || spec.Rev >= uint64(counted)
 }
 
 // nextListed returns the keys of the next few listed jobs, in rotation.

@@ -12,7 +12,7 @@ func TestEventQueueLimitsItsMemoryForFailuresToo(t *testing.T) {
 		var stats runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&stats)
-		return int(stats.HeapAlloc) //nolint:gosec // far below the maximum
+		return int(stats.HeapAlloc)
 	}
 	const events = 300_000
 	q := eventQueue{clock: clock.New(nil)}

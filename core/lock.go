@@ -128,7 +128,7 @@ func (l *Lock) acquire(lock *records.Lock, p *pod.Pod, now clock.Micros) (*Op, e
 	if hasHolder && p.Status().Liveness(step.ClaimOwner(lock.Claim)) != step.Dead {
 		return nil, ErrLocked
 	}
-	l.token = max(lock.Token+1, uint64(now)) //nolint:gosec // positive
+	l.token = max(lock.Token+1, uint64(now))
 	held := records.Lock{Format: format.Version, Claim: l.claim, Pod: l.scheduler.opts.Name, Token: l.token, Since: now, Turn: lock.Turn}
 	return &Op{New: Record{State: format.MarshalPlain(&held)}, Announce: true}, nil
 }

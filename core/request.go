@@ -208,7 +208,7 @@ func (req *request) eraseOutputs(spec *jobdef.Spec, history []Entry) []Entry {
 	keep := spec.HistorySize()
 	room := MaxEntries - len(history)
 	for i := len(state.Recent) - 1; i >= 0 && keep > 0; i-- {
-		back := uint64(len(state.Recent) - i) //nolint:gosec // positive
+		back := uint64(len(state.Recent) - i)
 		if r := &state.Recent[i]; r.HasDetails && back <= state.Seq && len(lines) < room {
 			o := step.SummaryOutcome(spec, r)
 			lines = append(lines, Entry{Slot: step.SlotOf(state.Seq-back, keep), Time: r.End.Time(), Data: step.EncodeBrief(&o)})

@@ -104,7 +104,7 @@ func (s *Scheduler) saveDisplacedReceipts(ctx context.Context, req *request, now
 // saveReceipt stores a receipt in a tombstone, which the pods of the given queue remove when it expires.
 func (s *Scheduler) saveReceipt(ctx context.Context, r receipt, queue string) error {
 	job := jobdef.Job{ID: receiptJob(r.key), Queue: queue, Schedule: schedule.At(time.Unix(1, 0))}
-	spec := jobdef.NewSpec(job, uint64(r.fire)) //nolint:gosec // a revision is a positive time
+	spec := jobdef.NewSpec(job, uint64(r.fire))
 	state := step.State{
 		Format:     format.Version,
 		SpecRev:    spec.Rev,

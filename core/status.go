@@ -160,7 +160,7 @@ func (s JobStatus) MarshalJSON() ([]byte, error) {
 func (s *JobStatus) UnmarshalJSON(b []byte) error {
 	var v statusJSON
 	if err := json.Unmarshal(b, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the job ID
+		return err
 	}
 	*s = JobStatus{
 		Problem:         v.Problem,

@@ -18,7 +18,7 @@ const maxBehind = 10_080
 // statusOf converts a decoded record to a JobStatus.
 func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Micros) JobStatus {
 	status := JobStatus{Job: publicJob(&spec.Job), Version: version, Counts: countsOf(state.Counts, len(state.Runs))}
-	status.Defined = clock.Micros(spec.Rev).Time() //nolint:gosec // revision numbers are timestamps
+	status.Defined = clock.Micros(spec.Rev).Time()
 	if spec.Source != "" {
 		name, origin := jobsource.Split(spec.Source)
 		status.Source = &Source{Name: name, Left: spec.RemovedAt.Time(), Origin: origin}
@@ -152,7 +152,7 @@ func backlogOf(spec *jobdef.Spec, state *step.State) *DownstreamBacklog {
 func countsOf(c step.Counts, pending int) Counts {
 	return Counts{
 		Fires:          c.Fires,
-		Pending:        uint64(pending), //nolint:gosec // a length is never negative
+		Pending:        uint64(pending),
 		Succeeded:      c.Succeeded,
 		Failed:         c.Failed,
 		TimedOut:       c.TimedOut,
@@ -168,7 +168,7 @@ func failureStreakOf(spec *jobdef.Spec, state *step.State) *FailureStreak {
 	if streak.Count == 0 {
 		return nil
 	}
-	return &FailureStreak{Times: int(streak.Count), Since: streak.Since.Time(), AtLeast: streak.AtLeast} //nolint:gosec // a number of runs
+	return &FailureStreak{Times: int(streak.Count), Since: streak.Since.Time(), AtLeast: streak.AtLeast}
 }
 
 func podFailureOf(spec *jobdef.Spec, state *step.State, streak *FailureStreak) *PodFailure {

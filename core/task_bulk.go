@@ -209,7 +209,7 @@ var errNotSelected = errors.New("the task does not match")
 
 // event returns the event for a task as it is stored now.
 func (b *bulkChange) event(spec *jobdef.Spec, state *step.State) (step.Event, error) {
-	enqueuedLater := state.SpecRev > uint64(b.began) //nolint:gosec // a revision is a positive time
+	enqueuedLater := state.SpecRev > uint64(b.began)
 	selected := b.matches(&spec.Job) && b.selects(taskindex.StateOf(state, spec.Group, b.now))
 	switch {
 	case !selected || enqueuedLater || b.retriedAlready(state):

@@ -69,7 +69,7 @@ func (req *request) yieldTime(now clock.Micros, roundTrip time.Duration) time.Du
 	if runs := req.state.Runs; len(runs) > 0 && runs[0].Claim != "" {
 		start = runs[0].At
 	}
-	justReplaced := req.state.SpecRev > uint64(now-quiet) //nolint:gosec // a revision is a positive time
+	justReplaced := req.state.SpecRev > uint64(now-quiet)
 	if now < start || !justReplaced {
 		return 0
 	}

@@ -34,7 +34,7 @@ func (t Task) MarshalJSON() ([]byte, error) {
 // Only an omitted or null field selects a default. A retry.max or retry.jitter of 0 means none, and a
 // retry.delay, retry.cap, retention, max_delay or group's limit of zero is an error.
 func (t *Task) UnmarshalJSON(b []byte) error {
-	return json.Unmarshal(b, t) //nolint:wrapcheck // the caller adds the context
+	return json.Unmarshal(b, t)
 }
 
 // UnmarshalJSONFrom is like [Task.UnmarshalJSON], and applies the decoder's options.
@@ -49,7 +49,7 @@ func (t *Task) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		MaxDelay   nonzeroDuration     `json:"max_delay"`
 	}
 	if err := jsonv2.UnmarshalDecode(dec, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the context
+		return err
 	}
 	*t = Task(v.plainTask)
 	if v.GroupLimit != nil {

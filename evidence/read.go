@@ -183,7 +183,7 @@ func (ev *Evidence) readLines(name string, add func(name string, n int, line []b
 func skipLine(r *bufio.Reader) error {
 	for {
 		if _, err := r.ReadSlice('\n'); !errors.Is(err, bufio.ErrBufferFull) {
-			return err //nolint:wrapcheck // the caller adds the file name and line number
+			return err
 		}
 	}
 }

@@ -112,7 +112,7 @@ func (a *appender) append(line []byte) error {
 	if n > 0 {
 		a.torn = n < len(line)
 	}
-	return err //nolint:wrapcheck // Write adds the execution, and the error already includes the file name
+	return err
 }
 
 func (w *Writer) open(name string) (*appender, error) {
@@ -122,10 +122,10 @@ func (w *Writer) open(name string) (*appender, error) {
 	if a := w.files[name]; a != nil {
 		return a, nil
 	}
-	if err := os.MkdirAll(w.dir, dirMode); err != nil { //nolint:gosec // see dirMode
+	if err := os.MkdirAll(w.dir, dirMode); err != nil {
 		return nil, fmt.Errorf("create evidence directory: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(w.dir, name), os.O_APPEND|os.O_CREATE|os.O_WRONLY, fileMode) //nolint:gosec // see fileMode
+	f, err := os.OpenFile(filepath.Join(w.dir, name), os.O_APPEND|os.O_CREATE|os.O_WRONLY, fileMode)
 	if err != nil {
 		return nil, fmt.Errorf("open evidence file: %w", err)
 	}
@@ -165,7 +165,7 @@ func WriteJobs(dir string, run Run) error {
 		return fmt.Errorf("cannot write the job list for test run %s: %w", run.ID, err)
 	}
 	data = append(data, '\n')
-	if err := os.MkdirAll(dir, dirMode); err != nil { //nolint:gosec // see dirMode
+	if err := os.MkdirAll(dir, dirMode); err != nil {
 		return fmt.Errorf("cannot write the job list for test run %s: %w", run.ID, err)
 	}
 	for _, name := range []string{jobsPrefix + namePart(run.ID) + ".json", jobsFile} {

@@ -171,7 +171,7 @@ func tryField(f field, prefix string) error {
 		object = &node{kind: kindObject, fields: []field{{name: strings.TrimSuffix(prefix, "."), value: object}}}
 	}
 	var probe core.Job
-	return json.Unmarshal(object.json(), &probe) //nolint:wrapcheck // explain converts the error to a message
+	return json.Unmarshal(object.json(), &probe)
 }
 
 // explain converts a decoding error from encoding/json or core to a message that uses the job

@@ -182,7 +182,7 @@ func TestAwkwardPayloads(t *testing.T) {
 // TestRandomTexts round-trips random strings of characters that are special in YAML.
 func TestRandomTexts(t *testing.T) {
 	const seed = 1
-	rnd := rand.New(rand.NewPCG(seed, seed)) //nolint:gosec // test data does not need secure randomness
+	rnd := rand.New(rand.NewPCG(seed, seed))
 	letters := []rune(" \t\n:#-?*&!|>'\"%@`,[]{}~.0123456789abenostyxEN_+=<\\/é\u0085\u2028\ufeff😀\x00\x1b")
 	text := func() string {
 		var b strings.Builder

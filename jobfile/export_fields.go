@@ -80,7 +80,7 @@ func (n *node) decodeValid(v interface{ Validate() error }) error {
 	dec := json.NewDecoder(bytes.NewReader(n.json()))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the line and the field
+		return err
 	}
 	return v.Validate()
 }

@@ -38,7 +38,7 @@ func (r *Receiver) render(m *Message) ([]byte, error) {
 	functions := template.FuncMap{"json": quoted, escapeJSON: w.escape}
 	t, err := template.New("body").Option("missingkey=error").Funcs(functions).Parse(r.Body)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the error names the template
+		return nil, err
 	}
 	for _, defined := range t.Templates() {
 		addEncoder(defined.Root, r.encoder())
@@ -113,7 +113,7 @@ func (w *bodyWriter) Write(p []byte) (int, error) {
 			w.inString = !w.inString
 		}
 	}
-	return w.body.Write(p) //nolint:wrapcheck // bytes.Buffer never returns an error
+	return w.body.Write(p)
 }
 
 // escape formats the next value of the body, and escapes it if it goes into a JSON string.

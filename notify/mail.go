@@ -88,7 +88,7 @@ func (m *Mail) tlsConfig(host string) (*tls.Config, error) {
 	if m.tls != nil {
 		return m.tls, nil
 	}
-	c := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: m.InsecureSkipVerify} //nolint:gosec // opt-in
+	c := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: m.InsecureSkipVerify}
 	if m.CAFile == "" {
 		return c, nil
 	}

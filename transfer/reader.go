@@ -40,7 +40,7 @@ func (f *fileReader) Read(b []byte) (int, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		f.err = err
 	}
-	return n, err //nolint:wrapcheck // io.EOF must stay unwrapped
+	return n, err
 }
 
 func newReader(r io.Reader) (*reader, error) {
@@ -118,7 +118,7 @@ func (r *reader) items(yield func(core.Item, error) bool) {
 func (r *reader) frame() ([]byte, error) {
 	n, err := binary.ReadUvarint(r.stream)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // explain adds the context
+		return nil, err
 	}
 	if n > maxFrame {
 		return nil, errItem
@@ -127,7 +127,7 @@ func (r *reader) frame() ([]byte, error) {
 	_, err = io.ReadFull(r.stream, data)
 	r.checksum.Write(binary.AppendUvarint(nil, n))
 	r.checksum.Write(data)
-	return data, err //nolint:wrapcheck // explain adds the context
+	return data, err
 }
 
 // end verifies the checksum, and that nothing follows it.
@@ -137,7 +137,7 @@ func (r *reader) end() error {
 	case len(sum) > sha256.Size, len(sum) == sha256.Size && errors.Is(err, zstd.ErrMagicMismatch):
 		return errors.New("other data follows the end of the backup")
 	case err != nil:
-		return err //nolint:wrapcheck // explain adds the context
+		return err
 	case !bytes.Equal(sum, r.checksum.Sum(nil)):
 		return errors.New("the checksum does not match")
 	}

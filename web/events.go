@@ -148,7 +148,7 @@ func endsOf(old, now *core.JobStatus, x *snapshot) []eventResponse {
 		if slices.ContainsFunc(old.Recent, func(was core.Outcome) bool { return was.Fire.Equal(o.Fire) && was.Kind == o.Kind }) {
 			continue
 		}
-		reported[o.Kind] += uint64(o.Count) //nolint:gosec // Count is positive
+		reported[o.Kind] += uint64(o.Count)
 		list = append(list, eventResponse{
 			Kind: endOf(o.Kind), Time: o.Ended, Job: o.Job, Fire: o.Fire, Pod: o.Pod, Attempt: o.Attempt, Outcome: &o.Kind, Count: o.Count,
 			Error: cmp.Or(o.Error, x.textOf(o)),
@@ -157,7 +157,7 @@ func endsOf(old, now *core.JobStatus, x *snapshot) []eventResponse {
 	for kind := core.Succeeded; kind <= core.SkippedOverlap; kind++ {
 		if n := countOf(&now.Counts, kind); n > countOf(&old.Counts, kind)+reported[kind] {
 			n -= countOf(&old.Counts, kind) + reported[kind]
-			list = append(list, eventResponse{Kind: endOf(kind), Time: x.Now, Job: now.ID, Outcome: &kind, Count: int(n)}) //nolint:gosec // a small difference between two counters
+			list = append(list, eventResponse{Kind: endOf(kind), Time: x.Now, Job: now.ID, Outcome: &kind, Count: int(n)})
 		}
 	}
 	return list

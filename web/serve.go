@@ -157,7 +157,7 @@ func members(resp any) (map[string]json.RawMessage, error) {
 	}
 	all := map[string]json.RawMessage{}
 	err = json.Unmarshal(data, &all)
-	return all, err //nolint:wrapcheck // the data was just encoded
+	return all, err
 }
 
 func write(w http.ResponseWriter, status int, resp any) {

@@ -92,7 +92,7 @@ func cookieCipher(key string) cipher.AEAD {
 }
 
 func encryptCookie(key, text string) string {
-	sealed := cookieCipher(key).Seal(nil, nil, []byte(text), nil) //nolint:gosec // the cipher generates a random nonce
+	sealed := cookieCipher(key).Seal(nil, nil, []byte(text), nil)
 	return base64.RawURLEncoding.EncodeToString(sealed)
 }
 
@@ -169,7 +169,7 @@ func clearCookie(w http.ResponseWriter, r *http.Request, name string) {
 }
 
 func setCookie(w http.ResponseWriter, r *http.Request, name, value string, seconds int) {
-	http.SetCookie(w, &http.Cookie{ //nolint:gosec // a browser would not send a Secure cookie over plain HTTP
+	http.SetCookie(w, &http.Cookie{
 		Name: name, Value: value, MaxAge: seconds, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		Secure: r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https",
 	})

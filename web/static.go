@@ -64,7 +64,7 @@ func tagOf(files fs.FS, generated []byte) string {
 		}
 		data, err := fs.ReadFile(files, path)
 		fmt.Fprintf(sum, "%s %d %s", path, len(data), data)
-		return err //nolint:wrapcheck // the error already names the file
+		return err
 	})
 	if err != nil {
 		panic(err) // unreachable: the files are embedded

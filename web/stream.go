@@ -31,10 +31,10 @@ func (s *stream) send(kind string, data any) error {
 	}
 	_ = s.rc.SetWriteDeadline(time.Now().Add(writeWait)) // if the server does not support deadlines, the write just blocks longer
 	if _, err := fmt.Fprintf(s.w, "event: %s\ndata: %s\n\n", kind, text); err != nil {
-		return err //nolint:wrapcheck // the client has disconnected, and the error is not reported
+		return err
 	}
 	s.lastSent = time.Now()
-	return s.rc.Flush() //nolint:wrapcheck // the error is not reported
+	return s.rc.Flush()
 }
 
 // wantsStream reports whether the client has asked for server-sent events.

@@ -171,7 +171,7 @@ func (b *batch) recordResults(p *part, resp *pb.TxnResponse) {
 func (b *batch) recordSuccess(positions []int, revision int64) {
 	for _, at := range positions {
 		if !b.Ops[at].Delete {
-			b.Applied.Results[at].Version = uint64(revision) //nolint:gosec // revisions are positive
+			b.Applied.Results[at].Version = uint64(revision)
 		}
 	}
 }

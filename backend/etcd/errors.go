@@ -71,7 +71,7 @@ const (
 )
 
 const (
-	remedyUser     = "the server requires authentication; use etcd://user:password@host or a client certificate" //nolint:gosec // the URL holds placeholders, not credentials
+	remedyUser     = "the server requires authentication; use etcd://user:password@host or a client certificate"
 	remedyPassword = "check the user and the password, and percent-encode special characters in the URL (for example, %40 for '@')"
 	remedyCorrupt  = "the members have inconsistent data; find the corrupt member (etcdctl alarm list, etcdctl endpoint hashkv), replace it with a new member, and run etcdctl alarm disarm"
 	remedyFull     = "the etcd database is full; delete jobs or tasks if necessary, run etcdctl compact and etcdctl defrag or raise --quota-backend-bytes, and then run etcdctl alarm disarm (see docs/operations/etcd.md)"

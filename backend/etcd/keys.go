@@ -23,7 +23,7 @@ func (k keys) ended(id string) string   { return k.prefix + "/x/" + id }
 func (k keys) epoch() string            { return k.prefix + "/e" }
 func (k keys) refused() string          { return k.prefix + "/b/" }
 func (k keys) format() string           { return k.prefix + "/v" }
-func (k keys) mark(slot int) string     { return k.prefix + "/m/" + digits(uint64(slot), 16, 3) } //nolint:gosec // slot is less than numMarks
+func (k keys) mark(slot int) string     { return k.prefix + "/m/" + digits(uint64(slot), 16, 3) }
 func (k keys) announcements() string    { return k.prefix + "/a/" }
 func (k keys) incidents() string        { return k.prefix + "/i/" }
 
@@ -35,24 +35,24 @@ func (k keys) announcement(subject, n int) string {
 	if topic.Valid(subject) {
 		prefix = k.topicAnnouncements(subject)
 	}
-	return prefix + digits(uint64(n), 10, 3) //nolint:gosec // n is less than MaxBatch
+	return prefix + digits(uint64(n), 10, 3)
 }
 
 // topicAnnouncements returns the prefix of a topic's announcements. They follow those without a topic.
 func (k keys) topicAnnouncements(n int) string {
-	return k.announcements() + "t" + digits(uint64(n), 10, 2) + "/" //nolint:gosec // n is a topic
+	return k.announcements() + "t" + digits(uint64(n), 10, 2) + "/"
 }
 
 // log returns the key prefix of a record's history, which has one key per ring buffer slot.
 func (k keys) log(key string) string { return k.prefix + "/h/" + url.PathEscape(key) + "/" }
 
 func (k keys) entry(key string, slot int) string {
-	return k.log(key) + digits(uint64(slot), 10, 3) //nolint:gosec // slot is 0 to 199
+	return k.log(key) + digits(uint64(slot), 10, 3)
 }
 
 // stripe returns the key prefix of the due index for one stripe of a queue.
 func (k keys) stripe(queue string, stripe int) string {
-	return k.prefix + "/d/" + url.PathEscape(queue) + "/" + digits(uint64(stripe), 10, 4) + "/" //nolint:gosec // stripe is 0 to 4095
+	return k.prefix + "/d/" + url.PathEscape(queue) + "/" + digits(uint64(stripe), 10, 4) + "/"
 }
 
 // due returns the key of a record's due index entry. Entries sort by queue, stripe, due time and
@@ -85,14 +85,14 @@ func (k keys) incident(key string, e *core.Entry, serial uint64) string {
 
 // incidentsInSlot returns the key prefix of a record's incidents with the time and the slot of e.
 func (k keys) incidentsInSlot(key string, e *core.Entry) string {
-	return k.incidentsOf(e.Time, key) + digits(uint64(core.MaxSlots-1-e.Slot), 10, 3) //nolint:gosec // slot is 0 to 199
+	return k.incidentsOf(e.Time, key) + digits(uint64(core.MaxSlots-1-e.Slot), 10, 3)
 }
 
 // incidentSerial returns the serial number of the i-th history entry of op. Its top byte is i, and the
 // rest is the record's version.
 func incidentSerial(op *core.Op, i int) uint64 {
 	const versionBits = 56
-	return uint64(i)<<versionBits | op.Old.Version //nolint:gosec // i is less than MaxEntries
+	return uint64(i)<<versionBits | op.Old.Version
 }
 
 // incidentsOf returns the key prefix of a record's incidents at the given time. The record key is
@@ -128,11 +128,11 @@ const timeLen = 16
 
 // encodeTime encodes microseconds as fixed-width hexadecimal. It flips the sign bit so that the
 // strings sort in time order.
-func encodeTime(us int64) string { return digits(uint64(us)^1<<63, 16, timeLen) } //nolint:gosec // the conversion keeps all 64 bits
+func encodeTime(us int64) string { return digits(uint64(us)^1<<63, 16, timeLen) }
 
 func decodeTime(s string) (us int64, ok bool) {
 	n, err := strconv.ParseUint(s, 16, 64)
-	return int64(n ^ 1<<63), err == nil //nolint:gosec // the conversion keeps all 64 bits
+	return int64(n ^ 1<<63), err == nil
 }
 
 // digits formats n in the given base, padded with zeros to at least least digits.

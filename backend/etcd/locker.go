@@ -126,14 +126,14 @@ func (s *Store) renewSession(ctx context.Context, n core.Session) (core.Session,
 
 // withHeartbeat returns n updated for a heartbeat that was written at revision.
 func withHeartbeat(n core.Session, revision int64) core.Session {
-	n.Beat, n.Ended = uint64(revision), false //nolint:gosec // revisions are positive
+	n.Beat, n.Ended = uint64(revision), false
 	n.Now, n.Heard = time.Time{}, time.Time{} // etcd does not expose a clock
 	return n
 }
 
 // revision converts a heartbeat number to an etcd revision. A number that is too large becomes
 // negative, so it matches no key.
-func revision(heartbeat uint64) int64 { return int64(heartbeat) } //nolint:gosec // overflow is harmless
+func revision(heartbeat uint64) int64 { return int64(heartbeat) }
 
 // sessionTxn sends a write transaction for a session at most once.
 func (s *Store) sessionTxn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {

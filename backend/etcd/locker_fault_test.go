@@ -51,7 +51,7 @@ func TestSessionWithoutAnswer(t *testing.T) {
 	n := openSession(t, s, "one", time.Hour)
 	var carried uint64
 	renewed := func() bool {
-		carried = uint64(keyOf(t, raw, s.keys.session("one")).GetModRevision()) //nolint:gosec // revisions are positive
+		carried = uint64(keyOf(t, raw, s.keys.session("one")).GetModRevision())
 		return carried > n.Beat
 	}
 	unanswered("renew", renewed, func() error {
@@ -216,9 +216,9 @@ func TestManySessions(t *testing.T) {
 	for i := 0; i < open; i += 100 {
 		var puts []clientv3.Op
 		for j := i; j < min(i+100, open); j++ {
-			puts = append(puts, clientv3.OpPut(s.keys.session("open"+digits(uint64(j), 10, 5)), "{}\n")) //nolint:gosec // j is not negative
+			puts = append(puts, clientv3.OpPut(s.keys.session("open"+digits(uint64(j), 10, 5)), "{}\n"))
 			if j < ended {
-				puts = append(puts, clientv3.OpPut(s.keys.ended("ended"+digits(uint64(j), 10, 5)), "{}\n")) //nolint:gosec // j is not negative
+				puts = append(puts, clientv3.OpPut(s.keys.ended("ended"+digits(uint64(j), 10, 5)), "{}\n"))
 			}
 		}
 		for len(puts) > 0 {

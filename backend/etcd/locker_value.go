@@ -58,7 +58,7 @@ func (k keys) sessionOf(kv *mvccpb.KeyValue) (core.Session, error) {
 	if err := json.Unmarshal(line, &head); err != nil {
 		return core.Session{}, fmt.Errorf("key %s holds a session with invalid JSON: %w: %w", key, err, core.ErrFormat)
 	}
-	n := core.Session{Pod: head.Pod, Beat: uint64(kv.GetModRevision())} //nolint:gosec // revisions are positive
+	n := core.Session{Pod: head.Pod, Beat: uint64(kv.GetModRevision())}
 	if n.ID, ok = strings.CutPrefix(key, k.session("")); !ok {
 		n.ID, n.Ended, n.Beat = strings.TrimPrefix(key, k.ended("")), true, head.LastHeartbeat
 	}

@@ -115,7 +115,7 @@ func (m *member) dial(ctx context.Context, addr string) (net.Conn, error) {
 	var d net.Dialer
 	c, err := d.DialContext(ctx, "tcp", addr)
 	m.setDialError(err)
-	return c, err //nolint:wrapcheck // the error already includes the operation and the address
+	return c, err
 }
 
 // setDialError records the result of a connection attempt.
@@ -161,7 +161,7 @@ func (h *tlsCredentials) ClientHandshake(ctx context.Context, authority string, 
 	authority = cmp.Or(h.member.settings.TLS.ServerName, authority)
 	c, info, err := h.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	h.member.setDialError(err)
-	return c, info, err //nolint:wrapcheck // this method only delegates
+	return c, info, err
 }
 
 // Clone implements [credentials.TransportCredentials].

@@ -127,7 +127,7 @@ func itemWidth(t *pb.TxnRequest) int {
 func (k keys) item(op *core.Op, n int) *pb.TxnRequest {
 	key := op.Old.Key
 	t := &pb.TxnRequest{
-		Compare: []*pb.Compare{atVersion(k.record(key), int64(op.Old.Version))}, //nolint:gosec // an overflowing version matches no record
+		Compare: []*pb.Compare{atVersion(k.record(key), int64(op.Old.Version))},
 		Failure: []*pb.RequestOp{getOp(k.record(key))},
 	}
 	ops := make([]*pb.RequestOp, 0, 5+2*len(op.History)) //nolint:mnd // record, Spec, two index keys and the announcement

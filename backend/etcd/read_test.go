@@ -127,7 +127,7 @@ func TestDueAmidCompaction(t *testing.T) {
 					return err
 				}
 				r.Version = a.Results[0].Version
-				if _, err := c.Compact(t.Context(), int64(r.Version)); err != nil { //nolint:gosec // revisions are positive
+				if _, err := c.Compact(t.Context(), int64(r.Version)); err != nil {
 					return err
 				}
 			}

@@ -42,7 +42,7 @@ func (p *part) addShared(k keys, at int, op *core.Op) bool {
 	if p.size+size > p.limit.bytes && len(p.positions) > 0 {
 		return false
 	}
-	t.Compare = append(t.Compare, atVersion(key, int64(op.Old.Version))) //nolint:gosec // an overflowing version matches no record
+	t.Compare = append(t.Compare, atVersion(key, int64(op.Old.Version)))
 	t.Success = ops
 	if t != p.sharedTxn {
 		p.sharedTxn, p.items, p.counts, p.width = t, append(p.items, txnOp(t)), append(p.counts, 0), max(p.width, sharedOps)

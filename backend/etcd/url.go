@@ -57,7 +57,7 @@ func parseURL(raw string) (Settings, error) {
 	s.Password, _ = u.User.Password()
 	files, skipVerify := p.TLSFiles(), p.Bool("skip_verify", false) // skip_verify disables verification of the server's certificate
 	if u.Scheme == secure {
-		s.TLS = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: skipVerify} //nolint:gosec // the user set skip_verify=true
+		s.TLS = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: skipVerify}
 	} else if skipVerify {
 		p.Fail("skip_verify", "the URL does not use TLS", "use "+secure+"://")
 	}

@@ -23,7 +23,7 @@ var errCorrupt = errors.New("value is not in belfry's format")
 func encodeRecord(r *core.Record, stripe int) []byte {
 	b := make([]byte, 0, 3*binary.MaxVarintLen64+1+len(r.Queue)+len(r.State))
 	b = append(b, format)
-	b = pack.AppendUint(b, uint64(stripe)) //nolint:gosec // stripe is 0 to 4095
+	b = pack.AppendUint(b, uint64(stripe))
 	b = pack.AppendString(appendDue(b, r.Due), r.Queue)
 	return append(b, r.State...)
 }
@@ -31,7 +31,7 @@ func encodeRecord(r *core.Record, stripe int) []byte {
 // decodeRecord decodes a stored record. The returned State aliases v.
 func decodeRecord(key string, version int64, v []byte) (core.Record, error) {
 	u := newDecoder(v)
-	r := core.Record{Key: key, Version: uint64(version)} //nolint:gosec // revisions are positive
+	r := core.Record{Key: key, Version: uint64(version)}
 	r.Stripe = u.Count(table.MaxStripe)
 	r.Due = u.due()
 	r.Queue = u.String()
@@ -102,7 +102,7 @@ func encodeChange(op *core.Op) []byte {
 func decodeChange(version int64, v []byte) (core.Change, bool) {
 	u := newDecoder(v)
 	flags := u.Uint()
-	r := core.Record{Version: uint64(version), Due: u.due(), Queue: u.String()} //nolint:gosec // revisions are positive
+	r := core.Record{Version: uint64(version), Due: u.due(), Queue: u.String()}
 	if flags&flagDeleted != 0 {
 		r.Version = 0
 	}
@@ -119,7 +119,7 @@ func appendDue(b []byte, due time.Time) []byte {
 		return append(b, 0)
 	}
 	us := due.UnixMicro()
-	return pack.AppendUint(b, uint64(us<<1^us>>63)+1) //nolint:gosec // valid due times fit in 58 bits
+	return pack.AppendUint(b, uint64(us<<1^us>>63)+1)
 }
 
 // A decoder reads the fields of a stored value in order. After the first error, all reads return
@@ -145,7 +145,7 @@ func newDecoder(v []byte) decoder {
 // err returns the first decoding error, or nil.
 func (u *decoder) err() error {
 	if u.Bad() {
-		return cmp.Or(u.newer, errCorrupt) //nolint:wrapcheck // both errors are created in this package
+		return cmp.Or(u.newer, errCorrupt)
 	}
 	return nil
 }

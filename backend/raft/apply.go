@@ -310,7 +310,7 @@ func (n *node) commit(k codec.Kind, body []byte) (any, error) {
 		return nil, errShuttingDown
 	}
 	if err := future.Error(); err != nil {
-		return nil, err //nolint:wrapcheck // classifyApplyError wraps it
+		return nil, err
 	}
 	return future.Response(), nil
 }

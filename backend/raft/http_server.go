@@ -282,7 +282,7 @@ func serveJSON[Q, A any](n *node, op func(context.Context, Q) (A, error)) http.H
 
 // appendFrame appends data to b with a four-byte length prefix.
 func appendFrame(b, data []byte) []byte {
-	b = binary.BigEndian.AppendUint32(b, uint32(len(data))) //nolint:gosec // frames are far smaller than 4 GiB
+	b = binary.BigEndian.AppendUint32(b, uint32(len(data)))
 	return append(b, data...)
 }
 
@@ -294,7 +294,7 @@ const maxFrame = 1 << 21
 func readFrame(r io.Reader, b []byte) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return nil, err //nolint:wrapcheck // the caller adds the host
+		return nil, err
 	}
 	size := int(binary.BigEndian.Uint32(head[:]))
 	if size > maxFrame {
@@ -304,5 +304,5 @@ func readFrame(r io.Reader, b []byte) ([]byte, error) {
 		b = make([]byte, size)
 	}
 	_, err := io.ReadFull(r, b[:size])
-	return b[:size], err //nolint:wrapcheck // the caller adds the host
+	return b[:size], err
 }

@@ -48,8 +48,6 @@ func generatedSecret(file string) (string, error) {
 
 // createSecret writes a random secret to a file that only its owner can read. If several processes
 // call it at once, the first one wins, and none sees an incomplete file.
-//
-//nolint:wrapcheck // the caller wraps the errors
 func createSecret(file string) error {
 	dir := filepath.Dir(file)
 	if err := os.MkdirAll(dir, 0o700); err != nil {

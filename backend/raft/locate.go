@@ -32,7 +32,7 @@ func (s redirectingStream) Dial(address hraft.ServerAddress, timeout time.Durati
 	if moved := s.moved.Load(); moved != nil {
 		address = cmp.Or((*moved)[address], address)
 	}
-	return s.StreamLayer.Dial(address, timeout) //nolint:wrapcheck // passed through to Raft
+	return s.StreamLayer.Dial(address, timeout)
 }
 
 // trackMoves keeps n.moved current until ctx ends. It looks for moved members while there is no

@@ -194,7 +194,7 @@ func (s simLogStore) StoreLog(log *hraft.Log) error { return s.StoreLogs([]*hraf
 func (s simLogStore) StoreLogs(logs []*hraft.Log) error {
 	s.gate()
 	defer s.gate()
-	return s.LogStore.StoreLogs(logs) //nolint:wrapcheck // passed through to Raft
+	return s.LogStore.StoreLogs(logs)
 }
 
 // A simFSM reports every applied entry to the simulation.

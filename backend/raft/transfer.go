@@ -163,5 +163,5 @@ func (n *node) handOver(ctx context.Context, target membership.Peer) error {
 // they have a leader.
 func (n *node) sendTimeoutNow(id, addr string) error {
 	req := hraft.TimeoutNowRequest{ProtocolVersion: hraft.ProtocolVersionMax, ID: []byte(n.id()), Addr: []byte(n.raftAddr())}
-	return n.transport.TimeoutNow(hraft.ServerID(id), membership.JoinAddr(id, addr), &req, &hraft.TimeoutNowResponse{}) //nolint:wrapcheck // the callers add the context
+	return n.transport.TimeoutNow(hraft.ServerID(id), membership.JoinAddr(id, addr), &req, &hraft.TimeoutNowResponse{})
 }

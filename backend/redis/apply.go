@@ -205,7 +205,7 @@ func (b *batch) recordResults(p *plan, r reply) {
 	b.firstCommit = b.firstCommit || len(p.ops) > 0 && r.epoch.commit == 1
 	for _, at := range p.ops {
 		if !b.Ops[at].Delete {
-			b.Applied.Results[at].Version = uint64(r.now) //nolint:gosec // the server time is positive
+			b.Applied.Results[at].Version = uint64(r.now)
 		}
 	}
 	for i := 0; i+3 < len(r.results); i += 4 {

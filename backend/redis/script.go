@@ -1,7 +1,7 @@
 package redis
 
 import (
-	"crypto/sha1" //nolint:gosec // Redis identifies scripts by their SHA-1
+	"crypto/sha1"
 	_ "embed"
 	"encoding/hex"
 	"errors"
@@ -38,7 +38,7 @@ var rereadSessionsText string
 type script struct{ text, sha string }
 
 func newScript(text string) script {
-	sum := sha1.Sum([]byte(text)) //nolint:gosec // Redis identifies scripts by their SHA-1
+	sum := sha1.Sum([]byte(text))
 	return script{text: text, sha: hex.EncodeToString(sum[:])}
 }
 

@@ -34,5 +34,5 @@ type tlsConn struct {
 
 // SyscallConn implements [syscall.Conn].
 func (c *tlsConn) SyscallConn() (syscall.RawConn, error) {
-	return c.socket.SyscallConn() //nolint:wrapcheck // the method only forwards the call
+	return c.socket.SyscallConn()
 }

@@ -31,7 +31,7 @@ func runAsynqTasks(ctx context.Context, p *bench.PeerPod, ready func()) error {
 			options = append(options, asynq.ProcessAt(at))
 		}
 		_, err = client.EnqueueContext(ctx, asynq.NewTask("bench", payload), options...)
-		return err //nolint:wrapcheck // package bench adds the context
+		return err
 	})
 	ready()
 	if !p.AwaitStart(ctx) {

@@ -53,7 +53,7 @@ func run(args []string) int {
 
 // hostProcess returns a command that runs this program as a pod host.
 func hostProcess(ctx context.Context) *exec.Cmd {
-	return exec.CommandContext(ctx, os.Args[0], hostCommand) //nolint:gosec // runs this same program
+	return exec.CommandContext(ctx, os.Args[0], hostCommand)
 }
 
 // runPod runs one pod in a host process.

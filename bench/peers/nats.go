@@ -53,7 +53,7 @@ func runNATSTasks(ctx context.Context, p *bench.PeerPod, ready func()) error {
 			return err
 		}
 		_, err = js.Publish(ctx, natsQueue, payload)
-		return err //nolint:wrapcheck // package bench adds the context
+		return err
 	})
 	consumer, err := js.Consumer(ctx, natsQueue, natsQueue)
 	if err != nil {

@@ -45,7 +45,7 @@ func runRiverTasks(ctx context.Context, p *bench.PeerPod, ready func()) error {
 	return runRiverClient(ctx, p, riverTaskPool, &river.Config{Workers: workers, FetchPollInterval: riverPoll}, func(client *riverClient) {
 		p.SubmitWith(func(ctx context.Context, args bench.TaskArgs, at time.Time) error {
 			_, err := client.Insert(ctx, riverTask(args), &river.InsertOpts{ScheduledAt: at})
-			return err //nolint:wrapcheck // package bench adds the context
+			return err
 		})
 		ready()
 	})

@@ -24,7 +24,7 @@ func startNATS(ctx context.Context) (bench.PeerStore, error) {
 	s := &silentServer{stop: syscall.SIGKILL}
 	s.Temporary, err = localserver.StartTemporary(ctx, "nats", func(dir, addr string) (*exec.Cmd, error) {
 		host, port, _ := strings.Cut(addr, ":")
-		//nolint:gosec,noctx // the path comes from LookPath, and Close stops the process
+		//nolint:noctx // the path comes from LookPath, and Close stops the process
 		return exec.Command(path, "--jetstream", "--store_dir", dir, "--addr", host, "--port", port), nil
 	})
 	if err != nil {

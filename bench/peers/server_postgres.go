@@ -53,14 +53,13 @@ func postgresCommand(ctx context.Context, bin, dir, host string) (*exec.Cmd, err
 		return cmd
 	}
 	data := filepath.Join(dir, "data")
-	//nolint:gosec // the path comes from postgresBinaries
 	initdb := asServerUser(exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "--pgdata", data, "--username", "postgres", "--auth", "trust",
 		"--encoding", "UTF8", "--locale", "C.UTF-8", "--no-sync"))
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("initdb: %w: %s", err, out)
 	}
 	_, port, _ := strings.Cut(host, ":")
-	//nolint:gosec,noctx // the path comes from postgresBinaries, and Close stops the process
+	//nolint:noctx // the path comes from postgresBinaries, and Close stops the process
 	return asServerUser(exec.Command(filepath.Join(bin, "postgres"), "-D", data, "-p", port, "-c", "listen_addresses=127.0.0.1",
 		"-c", "unix_socket_directories=", "-c", "max_connections="+strconv.Itoa(postgresConnections))), nil
 }

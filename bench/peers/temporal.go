@@ -53,13 +53,13 @@ func openTemporal(ctx context.Context) (bench.PeerStore, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start Temporal: %w", err)
 	}
-	version, err := exec.CommandContext(ctx, path, "--version").Output() //nolint:gosec // the path comes from LookPath
+	version, err := exec.CommandContext(ctx, path, "--version").Output()
 	if err != nil {
 		return nil, fmt.Errorf("read Temporal's version: %w", err)
 	}
 	s, err := localserver.StartTemporary(ctx, "temporal", func(_, addr string) (*exec.Cmd, error) {
 		_, port, _ := strings.Cut(addr, ":")
-		//nolint:gosec,noctx // the path comes from LookPath, and Close stops the process
+		//nolint:noctx // the path comes from LookPath, and Close stops the process
 		return exec.Command(path, "server", "start-dev", "--headless", "--ip", "127.0.0.1", "--port", port, "--log-level", "error"), nil
 	})
 	if err != nil {
@@ -81,7 +81,7 @@ func (w *temporalWork) Fire(ctx workflow.Context, job int) error {
 		return fmt.Errorf("cannot read the fire time: %w", err)
 	}
 	ctx = workflow.WithLocalActivityOptions(ctx, workflow.LocalActivityOptions{ScheduleToCloseTimeout: time.Minute})
-	return workflow.ExecuteLocalActivity(ctx, w.handle, job, fire).Get(ctx, nil) //nolint:wrapcheck // the error is returned to the Temporal server
+	return workflow.ExecuteLocalActivity(ctx, w.handle, job, fire).Get(ctx, nil)
 }
 
 func (w *temporalWork) handle(ctx context.Context, job int, fire time.Time) error {

@@ -39,14 +39,14 @@ func runAsInit() (code int, ok bool) {
 func startChild() (pid int, err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return 0, err //nolint:wrapcheck // the caller discards the error
+		return 0, err
 	}
 	attr := &syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Foreground: true}}
-	if pid, err = syscall.ForkExec(self, os.Args, attr); err != nil { //nolint:gosec // the path is this executable; on error, retry without a terminal
+	if pid, err = syscall.ForkExec(self, os.Args, attr); err != nil {
 		attr.Sys = nil
-		pid, err = syscall.ForkExec(self, os.Args, attr) //nolint:gosec // the path is this executable
+		pid, err = syscall.ForkExec(self, os.Args, attr)
 	}
-	return pid, err //nolint:wrapcheck // the caller discards the error
+	return pid, err
 }
 
 // reap reaps processes until child exits, and returns the child's exit code. Like a shell, it

@@ -40,7 +40,7 @@ func findProgram(name string, env []string) (string, error) {
 	if e, ok := errors.AsType[*exec.Error](err); ok {
 		return "", fmt.Errorf("%w (searched in %s); install the program on this pod, or use its absolute path", e.Err, list)
 	}
-	return path, err //nolint:wrapcheck // the caller adds the program's name
+	return path, err
 }
 
 // lookupEnv returns the value of the named variable in env. If the variable appears more than once,

@@ -184,14 +184,14 @@ func (h *HTTP) send(ctx context.Context, run core.Run, p *HTTPPayload, secrets *
 // out is flushed only after a complete body.
 func readBody(out *redactor, body io.Reader) error {
 	if _, err := io.Copy(out, io.LimitReader(body, maxBody)); err != nil {
-		return err //nolint:wrapcheck // the caller adds the method and URL
+		return err
 	}
 	rest, err := io.Copy(io.Discard, body)
 	if rest > 0 {
 		fmt.Fprintf(out.to, "\n[belfry: first %d KiB of a response body of %d bytes]\n", maxBody>>10, maxBody+rest)
 	}
 	if err != nil || rest > 0 {
-		return err //nolint:wrapcheck // the caller adds the method and URL
+		return err
 	}
 	return out.Close()
 }

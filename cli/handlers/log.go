@@ -27,5 +27,5 @@ func Log(ctx context.Context, run core.Run) error {
 	}
 	run.Logger().Log(ctx, p.Level, p.Message) //nolint:sloglint // the message comes from the job
 	_, err := run.Output().Write([]byte(p.Message + "\n"))
-	return err //nolint:wrapcheck // writes to a run's output never fail
+	return err
 }

@@ -53,7 +53,7 @@ func newRedactor(to io.Writer, secrets []string) *redactor {
 
 func (r *redactor) Write(p []byte) (int, error) {
 	if len(r.secrets) == 0 {
-		return r.to.Write(p) //nolint:wrapcheck // pass the writer's error through unchanged
+		return r.to.Write(p)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

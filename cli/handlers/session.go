@@ -108,14 +108,14 @@ type outputPipe struct {
 func start(cmd *exec.Cmd, out io.Writer) (*outputPipe, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the caller explains the error
+		return nil, err
 	}
 	defer w.Close() //nolint:errcheck // the child process has its own copy
 	cmd.Stdout, cmd.Stderr = w, w
 	cmd.WaitDelay = time.Second // do not block on unread standard input
 	if err := cmd.Start(); err != nil {
 		_ = r.Close()
-		return nil, err //nolint:wrapcheck // the caller explains the error
+		return nil, err
 	}
 	p := &outputPipe{from: r, done: make(chan struct{})}
 	go func() {

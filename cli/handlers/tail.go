@@ -24,7 +24,7 @@ func (e *tailWriter) Write(p []byte) (int, error) {
 		e.text = append(e.text[:0], e.text[cut:]...)
 	}
 	e.mu.Unlock()
-	return e.to.Write(p) //nolint:wrapcheck // pass the writer's error through unchanged
+	return e.to.Write(p)
 }
 
 func (e *tailWriter) String() string {

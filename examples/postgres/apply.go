@@ -108,9 +108,9 @@ func (p *part) add(op *core.Op, res *core.Result) {
 	p.results = append(p.results, res)
 	p.size += 200 + len(op.New.State) + len(op.New.Spec)
 	p.keys = append(p.keys, []byte(op.Old.Key))
-	p.versions = append(p.versions, int64(op.Old.Version)) //nolint:gosec // overflow is harmless; see the doc comment
+	p.versions = append(p.versions, int64(op.Old.Version))
 	p.queues = append(p.queues, []byte(op.New.Queue))
-	p.stripes = append(p.stripes, int32(op.Old.Stripe)) //nolint:gosec // 0 to 4095
+	p.stripes = append(p.stripes, int32(op.Old.Stripe))
 	p.dues = append(p.dues, timestamp(op.New.Due))
 	p.states = append(p.states, value(op.New.State))
 	p.specs = append(p.specs, value(op.New.Spec))
@@ -118,9 +118,9 @@ func (p *part) add(op *core.Op, res *core.Result) {
 	p.tells = append(p.tells, op.Announce)
 	for _, e := range op.History {
 		p.size += 100 + len(e.Data)
-		p.ofOp = append(p.ofOp, int32(len(p.keys))) //nolint:gosec // at most 1,000
+		p.ofOp = append(p.ofOp, int32(len(p.keys)))
 		p.ofKeys = append(p.ofKeys, []byte(op.Old.Key))
-		p.slots = append(p.slots, int32(e.Slot)) //nolint:gosec // 0 to 199
+		p.slots = append(p.slots, int32(e.Slot))
 		p.times = append(p.times, pgtype.Timestamptz{Time: e.Time, Valid: true})
 		p.data = append(p.data, value(e.Data))
 		p.incidents = append(p.incidents, e.Incident)
@@ -195,7 +195,7 @@ func (p *part) exchange(ctx context.Context, conn *pgxpool.Conn, who client, a *
 		case ord == 0:
 			n, a.Now = version, due.Time.UTC()
 		case granted:
-			results[ord-1].Version = uint64(version) //nolint:gosec // versions are positive
+			results[ord-1].Version = uint64(version)
 		default:
 			results[ord-1] = core.Result{Err: core.ErrConflict, Current: record(string(p.keys[ord-1]), version, queue, stripe, due, state, spec)}
 		}

@@ -64,7 +64,7 @@ func (s *Store) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error)
 	}
 	stripes := make([]int32, len(q.Stripes))
 	for i, n := range q.Stripes {
-		stripes[i] = int32(n) //nolint:gosec // an out-of-range stripe has no records
+		stripes[i] = int32(n)
 	}
 	return query(ctx, s, "due", scanRecord, recordPage(`due, key`, dueRows), []byte(q.Queue), stripes, q.From, q.To, []byte(q.AfterKey), q.Limit)
 }
@@ -155,7 +155,7 @@ func scanRecord(row pgx.CollectableRow) (core.Record, error) {
 
 // record builds a record from its columns. The columns are NULL if the record does not exist.
 func record(key string, version int64, queue []byte, stripe *int32, due pgtype.Timestamptz, state, spec []byte) core.Record {
-	r := core.Record{Key: key, Version: uint64(version), Queue: string(queue), State: state, Spec: spec} //nolint:gosec // versions are positive
+	r := core.Record{Key: key, Version: uint64(version), Queue: string(queue), State: state, Spec: spec}
 	if stripe != nil {
 		r.Stripe = int(*stripe)
 	}

@@ -90,7 +90,7 @@ func readRule(text string, s span) (*rule, error) {
 	}
 	option, err := recur.StrToROption(strings.Join(rest, ";"))
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the caller names the event and the line
+		return nil, err
 	}
 	r.ROption = *option
 	if err := r.check(); err != nil {
@@ -142,7 +142,7 @@ func (r *rule) cost(days core.Day) int {
 func (b *builder) expand(e *event, r *rule, first core.Day, add func(core.Day)) error {
 	// Shift the dates toward lastYear by whole 400-year cycles. This preserves the occurrences and
 	// shortens the search for a rule that never matches.
-	shift := core.Day((lastYear - yearOf(b.horizon)) / 400 * cycle) //nolint:gosec // the days of at most 10,000 years
+	shift := core.Day((lastYear - yearOf(b.horizon)) / 400 * cycle)
 	end := core.DayOf(lastYear, time.December, 31) - shift
 	last := min(b.horizon, cmp.Or(r.until, b.horizon))
 	if first > last {
@@ -152,7 +152,7 @@ func (b *builder) expand(e *event, r *rule, first core.Day, add func(core.Day)) 
 	r.Dtstart, r.Until = (first + shift).In(time.UTC), (end + shift).In(time.UTC)
 	rule, err := recur.NewRRule(r.ROption)
 	if err != nil || !b.spend(e.line, r.cost(end-first)) { // charge for the worst case in advance
-		return err //nolint:wrapcheck // the caller names the event and the line
+		return err
 	}
 	next, found := rule.Iterator(), 0
 	for t, ok := next(); ok && b.spend(e.line, occurrenceCost); t, ok = next() {

@@ -92,7 +92,7 @@ func (b *builder) skipPartialDay(name string) {
 
 // add adds n consecutive days starting at first. It omits days before b.since.
 func (b *builder) add(first core.Day, n int, name string) {
-	last := first + core.Day(n-1) //nolint:gosec // n is a difference between two days
+	last := first + core.Day(n-1)
 	if last < b.since {
 		return
 	}

@@ -214,7 +214,7 @@ const (
 	CalendarEnded Kind = "calendar-ended"
 
 	// TokenExpiring means that a token expires soon. It is never severe.
-	TokenExpiring Kind = "token-expiring" //nolint:gosec // not a credential
+	TokenExpiring Kind = "token-expiring"
 
 	// Connection means that a request from this machine takes 100 ms, or its clock differs from the
 	// backend's by 2 s. Only doctor reports it. It is severe if a request takes 1 s, or if the backend's

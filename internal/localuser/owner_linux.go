@@ -72,7 +72,7 @@ func findSocket(local, remote netip.AddrPort) (socketInfo, error) {
 		request.Family = syscall.AF_INET
 	}
 	request.Header = syscall.NlMsghdr{
-		Len:  uint32(binary.Size(request)), //nolint:gosec // a small constant
+		Len:  uint32(binary.Size(request)),
 		Type: sockDiagByFamily, Flags: syscall.NLM_F_REQUEST,
 	}
 	request.ID.Cookie = [2]uint32{noCookie, noCookie}

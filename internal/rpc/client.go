@@ -62,7 +62,7 @@ func (c *Client) exchange(ctx context.Context, method string, args []any, handle
 	var resp *http.Response
 	if err := c.Watch(ctx, func() (err error) {
 		resp, err = c.HTTP.Do(req) //nolint:bodyclose // closed below
-		return err                 //nolint:wrapcheck // lost adds the context
+		return err
 	}); err != nil {
 		return lost(err)
 	}

@@ -9,8 +9,8 @@ import (
 // These response headers hold the lifetime of the request's named token in RFC 3339 format. They
 // are absent if the token never expires.
 const (
-	TokenCreatedHeader = "Belfry-Token-Created" //nolint:gosec // the name of a header
-	TokenExpiresHeader = "Belfry-Token-Expires" //nolint:gosec // the name of a header
+	TokenCreatedHeader = "Belfry-Token-Created"
+	TokenExpiresHeader = "Belfry-Token-Expires"
 )
 
 // Credentials describes the token and the certificate that a call has used.

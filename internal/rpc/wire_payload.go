@@ -24,7 +24,7 @@ func encodePayload(p core.Payload) string {
 func decodePayload(text string) (core.Payload, error) {
 	data, err := base64.StdEncoding.DecodeString(text)
 	if err != nil || len(data) == 0 {
-		return core.Payload{}, err //nolint:wrapcheck // the caller adds the context
+		return core.Payload{}, err
 	}
 	if !strings.HasSuffix(text, opaqueMark) {
 		if value := core.RawJSON(data); value.Len() == len(data) { // RawJSON must not change the bytes

@@ -17,7 +17,7 @@ func TestCheckPartitionClaims(t *testing.T) {
 	begin := time.Unix(1_800_000_000, 0)
 	at := func(ms int) time.Time { return begin.Add(time.Duration(ms) * time.Millisecond) }
 	execution := func(pod string, claimed, started int) evidence.Record {
-		return evidence.Record{Pod: pod, Token: uint64(at(claimed).UnixMicro()), Start: at(started)} //nolint:gosec // the timestamp is positive
+		return evidence.Record{Pod: pod, Token: uint64(at(claimed).UnixMicro()), Start: at(started)}
 	}
 	majority := execution("c", 500, 600)
 	for _, tc := range []struct {

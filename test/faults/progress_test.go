@@ -97,7 +97,7 @@ func (s *testEnv) awaitPodsClaim(since time.Time) {
 
 // claimTime returns the store's time of the claim. The fencing token is that time in microseconds.
 func claimTime(e *evidence.Record) time.Time {
-	return time.UnixMicro(int64(e.Token)) //nolint:gosec // a current timestamp fits in an int64
+	return time.UnixMicro(int64(e.Token))
 }
 
 // awaitNewSessions waits until each of the pods has executed a trigger under a session that does

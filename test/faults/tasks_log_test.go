@@ -156,7 +156,7 @@ func shortLine(text string) *runlog.Line {
 	second, _ := strconv.ParseInt(f[3], 10, 64)
 	at := time.Unix(second, 0)
 	return &runlog.Line{
-		Step: runlog.Step(f[0]), Time: at, Trigger: core.Trigger{Job: f[1]}, Attempt: attempt, Session: f[4], Token: uint64(attempt), Claimed: at, //nolint:gosec // attempts are positive
+		Step: runlog.Step(f[0]), Time: at, Trigger: core.Trigger{Job: f[1]}, Attempt: attempt, Session: f[4], Token: uint64(attempt), Claimed: at,
 		After: core.Trigger{Job: f[5]},
 	}
 }

@@ -55,7 +55,7 @@ func (b *bench) reportProbe(log *executionLog, id, name string, began, ended tim
 			continue
 		}
 		if i > 0 {
-			missing += uint64(r.fire.Sub(runs[i-1].fire)/probeInterval - 1) //nolint:gosec // the runs are sorted and distinct
+			missing += uint64(r.fire.Sub(runs[i-1].fire)/probeInterval - 1)
 		}
 		if b.profile && r.late > probeTarget {
 			fmt.Printf("%s was %v late, %v after the start\n", id, r.late, r.fire.Sub(began))

@@ -32,7 +32,7 @@ func TestRaft(t *testing.T) {
 	}
 	var sum Totals
 	bad := 0
-	for seed := *from; seed < *from+uint64(*raftSeeds); seed++ { //nolint:gosec // the count is positive
+	for seed := *from; seed < *from+uint64(*raftSeeds); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			start := time.Now()
 			tot, err := simulate(t, Options{Seed: seed, For: *dur, Shape: members(seed)})

@@ -55,7 +55,7 @@ func TestSim(t *testing.T) {
 	}
 	var sum Totals
 	bad := 0
-	for seed := *from; seed < *from+uint64(*seeds); seed++ { //nolint:gosec // the count is positive
+	for seed := *from; seed < *from+uint64(*seeds); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			tot, err := simulate(t, Options{Seed: seed, For: *dur, Shape: withRequests(seed)})
 			sum.Add(&tot)

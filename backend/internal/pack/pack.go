@@ -95,12 +95,12 @@ func (r *Reader) Time() time.Time { return time.UnixMicro(r.Int()).UTC() }
 // capacity, so appending to it is safe.
 func (r *Reader) Bytes() []byte {
 	n := r.Uint()
-	if n > uint64(len(r.b)-r.at) { //nolint:gosec // the difference is never negative
+	if n > uint64(len(r.b)-r.at) {
 		r.Fail()
 		return nil
 	}
 	from := r.at
-	r.at += int(n) //nolint:gosec // n is at most the remaining length
+	r.at += int(n)
 	return r.b[from:r.at:r.at]
 }
 
@@ -110,11 +110,11 @@ func (r *Reader) String() string { return string(r.Bytes()) }
 // Count reads an unsigned varint and fails if it exceeds limit.
 func (r *Reader) Count(limit int) int {
 	n := r.Uint()
-	if n > uint64(limit) { //nolint:gosec // limit is not negative
+	if n > uint64(limit) {
 		r.Fail()
 		return 0
 	}
-	return int(n) //nolint:gosec // n is at most limit
+	return int(n)
 }
 
 // Items reads the length of a list whose items take at least size bytes each. It fails if the

@@ -114,7 +114,7 @@ func (t *Table) apply(op *core.Op, on lookup) core.Result {
 		return core.Result{}
 	}
 	if i == none {
-		i = t.create(op.Old.Key, on.hash, partKey{op.New.Queue, uint16(op.Old.Stripe)}) //nolint:gosec // validated: 0-4095
+		i = t.create(op.Old.Key, on.hash, partKey{op.New.Queue, uint16(op.Old.Stripe)})
 	} else {
 		t.preserve(i)
 	}
@@ -197,7 +197,7 @@ func (t *Table) log(i id, op *core.Op) {
 		l := historyEntry{
 			time:     Micros(e.Time),
 			data:     string(e.Data),
-			slot:     uint8(e.Slot), //nolint:gosec // validated: 0-199
+			slot:     uint8(e.Slot),
 			incident: e.Incident,
 		}
 		if i != none {

@@ -120,7 +120,7 @@ func TestKeysOfOneHash(t *testing.T) {
 		key := fmt.Sprint(n)
 		i := rs.alloc()
 		rs.setHead(rs.at(i), key, nil)
-		x.add(i, uint32(n%3)) //nolint:gosec // small
+		x.add(i, uint32(n%3))
 		ids[key] = i
 	}
 	for n := 0; n < 50; n += 4 {
@@ -131,7 +131,7 @@ func TestKeysOfOneHash(t *testing.T) {
 	}
 	for n := range 50 {
 		key := fmt.Sprint(n)
-		if got := x.find(key, uint32(n%3)); got != ids[key] { //nolint:gosec // small
+		if got := x.find(key, uint32(n%3)); got != ids[key] {
 			t.Errorf("key %s: found %d, want %d", key, got, ids[key])
 		}
 	}

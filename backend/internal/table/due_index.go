@@ -41,7 +41,7 @@ func (ps *partitions) make(k partKey) *partition {
 		ps.list[p.number] = p
 		return p
 	}
-	p.number = int32(len(ps.list)) //nolint:gosec // there are no more partitions than records
+	p.number = int32(len(ps.list))
 	ps.list = append(ps.list, p)
 	return p
 }

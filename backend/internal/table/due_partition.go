@@ -47,7 +47,7 @@ type dueEntry struct {
 }
 
 func newDueEntry(due int64, i id) dueEntry {
-	return dueEntry{int32(due >> 32), uint32(due), i} //nolint:gosec // the two halves of due
+	return dueEntry{int32(due >> 32), uint32(due), i}
 }
 
 func (e dueEntry) due() int64 { return int64(e.high)<<32 | int64(e.low) }
@@ -149,12 +149,12 @@ func (p *partition) push(number int32, e dueEntry) {
 		l.entries = append(make([]dueEntry, 0, min(size+leafGrowth, maxLeaf)), l.entries...)
 	}
 	l.entries = append(l.entries, e)
-	p.records.at(e.id).pos = number*maxLeaf + int32(size) //nolint:gosec // less than maxLeaf
+	p.records.at(e.id).pos = number*maxLeaf + int32(size)
 }
 
 // addLeaf inserts l at index n of p.sorted and returns the leaf's number.
 func (p *partition) addLeaf(n int, start int64, l leaf) int32 {
-	number := int32(len(p.leaves)) //nolint:gosec // there are fewer leaves than records
+	number := int32(len(p.leaves))
 	if last := len(p.free) - 1; last >= 0 {
 		number, p.free = p.free[last], p.free[:last]
 		p.leaves[number] = l

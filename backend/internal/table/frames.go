@@ -56,7 +56,7 @@ func (f *frameWriter) write() error {
 	n, err := f.w.Write(f.buf)
 	f.n += int64(n)
 	f.buf = f.buf[:0]
-	return err //nolint:wrapcheck // Image.WriteTo wraps the error
+	return err
 }
 
 // A frameReader reads frames.
@@ -86,7 +86,7 @@ func (f *frameReader) fill(n int) error {
 			return ErrCorrupt
 		}
 		if err != nil {
-			return err //nolint:wrapcheck // Restore wraps the error
+			return err
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ func newIndex(rs *records) index {
 }
 
 // hash returns the 32-bit hash of a key, as stored in its record.
-func (x *index) hash(key string) uint32 { return uint32(maphash.String(x.seed, key)) } //nolint:gosec // 32 bits are enough
+func (x *index) hash(key string) uint32 { return uint32(maphash.String(x.seed, key)) }
 
 // bucket returns the head of the chain for a hash. The low bits of the hash select the bucket. If
 // that bucket has not been created yet, one bit fewer is used.

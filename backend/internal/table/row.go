@@ -88,7 +88,7 @@ func (f *frameDecoder) row() row {
 	r := row{
 		key:     f.bytes(core.MaxKey),
 		version: f.Uint(),
-		stripe:  uint16(f.Count(MaxStripe)), //nolint:gosec // at most MaxStripe
+		stripe:  uint16(f.Count(MaxStripe)),
 		queue:   f.queue(),
 		due:     f.due(),
 		state:   f.bytes(core.MaxState),

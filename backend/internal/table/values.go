@@ -136,7 +136,7 @@ func (v *values) allocLong(n int) (ref, []byte) {
 		return at, b
 	}
 	v.long = append(v.long, b)
-	return isLong | ref(len(v.long)-1), b //nolint:gosec // 2^31 long values do not fit in memory
+	return isLong | ref(len(v.long)-1), b
 }
 
 // alloc allocates a slot of class c.
@@ -171,11 +171,11 @@ func (v *values) grow(c int) {
 	}
 	k, size := &v.classes[c], slotSize(c)
 	k.slots = min(max(2*k.slots, fewSlots), maxBlock/size, maxSlots)
-	k.withSpace = append(k.withSpace, uint32(len(v.blocks))) //nolint:gosec // see ref
+	k.withSpace = append(k.withSpace, uint32(len(v.blocks)))
 	v.blocks = append(v.blocks, block{
-		size:  uint16(size),    //nolint:gosec // at most maxShort
-		slots: uint16(k.slots), //nolint:gosec // at most maxSlots
-		class: uint8(c),        //nolint:gosec // less than classes
+		size:  uint16(size),
+		slots: uint16(k.slots),
+		class: uint8(c),
 	})
 }
 
@@ -227,10 +227,10 @@ func (v *values) releaseIfEmpty(number uint32) {
 // prefix writes the length n, which is at most 2^14-1, at the start of b and returns the rest of b.
 func prefix(b []byte, n int) []byte {
 	if n < 0x80 {
-		b[0] = byte(n) //nolint:gosec // less than 0x80
+		b[0] = byte(n)
 		return b[1:]
 	}
-	b[0], b[1] = byte(n&0x7f|0x80), byte(n>>7) //nolint:gosec // at most 2^14-1
+	b[0], b[1] = byte(n&0x7f|0x80), byte(n>>7)
 	return b[2:]
 }
 

@@ -45,7 +45,7 @@ func hostProcess(env *cmdutil.Env, args ...string) func(context.Context) *exec.C
 		if err != nil {
 			path = os.Args[0]
 		}
-		cmd := exec.CommandContext(ctx, path, args...) //nolint:gosec // the path is this executable
+		cmd := exec.CommandContext(ctx, path, args...)
 		cmd.Args[0] = os.Args[0]
 		cmd.Stderr = env.Stderr
 		return cmd

@@ -73,7 +73,7 @@ func FlagLines(flags []cli.Flag) string {
 		}
 		fmt.Fprintf(w, "  %s\t%s\n", help.Syntax, help.Usage)
 	}
-	w.Flush() //nolint:errcheck,gosec // a strings.Builder cannot fail
+	w.Flush() //nolint:errcheck // a strings.Builder cannot fail
 	return out.String()
 }
 

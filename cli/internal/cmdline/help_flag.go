@@ -14,7 +14,7 @@ type helpFlag struct{ *cli.BoolFlag }
 // Apply registers a copy of the flag with set.
 func (f helpFlag) Apply(set *flag.FlagSet) error {
 	own := *f.BoolFlag
-	return own.Apply(set) //nolint:wrapcheck // this method only delegates
+	return own.Apply(set)
 }
 
 // MakeHelpFlagConcurrent replaces the global help flag of urfave/cli with a helpFlag. Only the first

@@ -17,7 +17,7 @@ import (
 )
 
 // EnvToken is the environment variable that holds the token for an https:// backend.
-const EnvToken = "BELFRY_API_TOKEN" //nolint:gosec // the name of a variable
+const EnvToken = "BELFRY_API_TOKEN"
 
 // IsHTTP reports whether address is the URL of a belfry server's HTTP API.
 func IsHTTP(address string) bool {

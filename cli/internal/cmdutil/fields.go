@@ -20,7 +20,7 @@ func SetText(c *cli.Context, flag string, field encoding.TextUnmarshaler) error 
 	if fieldErr, ok := errors.AsType[*core.FieldError](err); ok {
 		return &core.FieldError{Field: "--" + flag, Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
 	}
-	return err //nolint:wrapcheck // err is nil here, because these fields return only a FieldError
+	return err
 }
 
 // WithFlagNames replaces the field name in each [core.FieldError] with the flag that set the field.

@@ -58,7 +58,7 @@ func (env *Env) OpenReplayInput(name string) (*ReplayInput, error) {
 	if name != "-" {
 		f, err := os.Open(name)
 		if err != nil {
-			return nil, err //nolint:wrapcheck // the error already names the file and the operation
+			return nil, err
 		}
 		info, err := f.Stat()
 		r = &ReplayInput{in: f, opened: f, regular: err == nil && info.Mode().IsRegular()}
@@ -73,7 +73,7 @@ func (env *Env) OpenReplayInput(name string) (*ReplayInput, error) {
 func (r *ReplayInput) Read(p []byte) (int, error) {
 	n, err := r.in.Read(p)
 	r.size += int64(n)
-	return n, err //nolint:wrapcheck // callers compare it with io.EOF
+	return n, err
 }
 
 // Replay returns a reader of the part that has been read, even if the file has grown since.

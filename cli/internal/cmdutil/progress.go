@@ -68,5 +68,5 @@ type clearingWriter struct {
 
 func (c clearingWriter) Write(b []byte) (int, error) {
 	c.progress.Clear()
-	return c.w.Write(b) //nolint:wrapcheck // the caller adds the context
+	return c.w.Write(b)
 }

@@ -88,7 +88,7 @@ func (l *IDList) Add(id string) error {
 		l.First = append(l.First, id)
 	}
 	_, err := io.WriteString(&l.spool, id+"\n") // a key cannot contain a newline
-	return err                                  //nolint:wrapcheck // Spool describes its errors
+	return err
 }
 
 // String returns the first few IDs and the number of omitted IDs.

@@ -26,5 +26,5 @@ type traceTransport struct{ next http.RoundTripper }
 func (t traceTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context()) // a RoundTripper must not modify the request
 	propagation.TraceContext{}.Inject(r.Context(), propagation.HeaderCarrier(r.Header))
-	return t.next.RoundTrip(r) //nolint:wrapcheck // the caller inspects the transport's error
+	return t.next.RoundTrip(r)
 }

@@ -161,7 +161,7 @@ func firstStoredFire(job *core.JobStatus, first time.Time) time.Time {
 func historyIsTruncated(job *core.JobStatus) bool {
 	known := job.Counts.Pending
 	for i := range job.Recent {
-		known += uint64(job.Recent[i].Count) //nolint:gosec // a count is never negative
+		known += uint64(job.Recent[i].Count)
 	}
 	return known < job.Counts.Fires
 }

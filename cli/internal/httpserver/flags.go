@@ -12,9 +12,9 @@ import (
 // Names of the HTTP flags and their environment variables.
 const (
 	FlagHTTP       = "http"
-	flagToken      = "http-token-file" //nolint:gosec // the name of a flag
+	flagToken      = "http-token-file"
 	flagHosts      = "http-hosts"
-	flagReadToken  = "http-read-token-file" //nolint:gosec // the name of a flag
+	flagReadToken  = "http-read-token-file"
 	flagGuarded    = "http-guarded"
 	flagJobMetrics = "http-job-metrics"
 
@@ -25,8 +25,8 @@ const (
 	flagCert            = "http-cert-file"
 	flagKey             = "http-key-file"
 
-	envToken     = "BELFRY_HTTP_TOKEN"      //nolint:gosec // the name of a variable
-	envReadToken = "BELFRY_HTTP_READ_TOKEN" //nolint:gosec // the name of a variable
+	envToken     = "BELFRY_HTTP_TOKEN"
+	envReadToken = "BELFRY_HTTP_READ_TOKEN"
 )
 
 // Flags returns the --http flags. defaultAddress is the default for --http; an empty value disables

@@ -52,7 +52,7 @@ func gitConfig(root string) (config string, ok bool) {
 			gitDir = filepath.Join(root, gitDir)
 		}
 	}
-	text, _ := os.ReadFile(filepath.Join(gitDir, "config")) //nolint:gosec // it is the user's own repository, which has no remote without this file
+	text, _ := os.ReadFile(filepath.Join(gitDir, "config"))
 	return string(text), true
 }
 

@@ -169,7 +169,7 @@ func (f *follower) missed(found *runsPage, lines []runLine) map[string]uint64 {
 	printed := map[string]uint64{}
 	for i := range lines {
 		if o := lines[i].Outcome; o != nil {
-			printed[o.Job] += uint64(o.Count) //nolint:gosec // Count is at least 1
+			printed[o.Job] += uint64(o.Count)
 		}
 	}
 	gaps := map[string]uint64{}

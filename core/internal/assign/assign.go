@@ -87,7 +87,7 @@ func New(key Key, stripes int, pods []Assignee) *Assignment {
 			period = (key.Bucket + int64(i)) / stickyTerm
 		}
 		order[i] = i
-		hash[i] = keyspace.Mix(salt ^ keyspace.Mix(uint64(period)) ^ uint64(i+1)) //nolint:gosec // overflow is harmless in a hash
+		hash[i] = keyspace.Mix(salt ^ keyspace.Mix(uint64(period)) ^ uint64(i+1))
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(hash[a], hash[b]) })
 

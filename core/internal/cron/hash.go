@@ -41,7 +41,7 @@ func resolveField(i int, text string, hash Hash) (resolved string, hashed bool, 
 			continue // for example, the H is part of a name such as THU
 		}
 		hashed = true
-		if items[n], bad = resolveItem(i, item, hash(uint64(i*1000+n+1))); bad != nil { //nolint:gosec // indexes are not negative
+		if items[n], bad = resolveItem(i, item, hash(uint64(i*1000+n+1))); bad != nil {
 			return "", false, bad
 		}
 	}
@@ -50,7 +50,7 @@ func resolveField(i int, text string, hash Hash) (resolved string, hashed bool, 
 
 // pick maps a hash to a number below n, which must be positive.
 func pick(hash uint64, n int) int {
-	return int(hash % uint64(n)) //nolint:gosec // the result is below n
+	return int(hash % uint64(n))
 }
 
 func isHash(item string) bool {

@@ -89,7 +89,7 @@ func (d *Dispatcher) HandleOffer(offer *Offer) {
 	delay := d.takeDelay(offer, share)
 	t.offer = &offerState{urgent: offer.Urgent, topic: offer.Topic, takeAt: d.now.Mono + delay, order: d.now.Mono + delay}
 	if delay > 0 { // among many offers, a pod must not reach another pod's tasks at the same time as that pod
-		t.offer.order += d.host.RoundTrip() * time.Duration(keyspace.Score(offer.Key, share.Self)%uint64(len(l.guests)/2+1)) //nolint:gosec // small
+		t.offer.order += d.host.RoundTrip() * time.Duration(keyspace.Score(offer.Key, share.Self)%uint64(len(l.guests)/2+1))
 	}
 	d.move(t, Waiting)
 }

@@ -61,7 +61,7 @@ func placeOf(o *Observation) place {
 }
 
 func (p place) hash() uint64 {
-	return keyspace.Hash(p.key) ^ keyspace.Mix(keyspace.Mix(p.rev)^uint64(p.at)) //nolint:gosec // only a hash
+	return keyspace.Hash(p.key) ^ keyspace.Mix(keyspace.Mix(p.rev)^uint64(p.at))
 }
 
 func (p place) compare(other place) int {

@@ -47,7 +47,7 @@ func (m *SessionManager) rosterSlack() time.Duration {
 
 // jitter returns a pseudo-random duration below limit.
 func (m *SessionManager) jitter(limit time.Duration) time.Duration {
-	seed := keyspace.Hash(m.Session().ID) ^ uint64(m.clock.Now().Mono) //nolint:gosec // a positive time
+	seed := keyspace.Hash(m.Session().ID) ^ uint64(m.clock.Now().Mono)
 	return time.Duration(keyspace.Mix(seed)>>1) % limit
 }
 

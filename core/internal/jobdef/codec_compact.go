@@ -26,7 +26,7 @@ const (
 // codeFields describes the compact encoding of a task's definition. The record's key supplies the ID
 // and the handler, and the payload is the tail. Any change needs a new version of the encoding.
 func (s *Spec) codeFields(c *format.Coder) {
-	rev := clock.Micros(format.Int(c, &s.Rev, 0)) //nolint:gosec // only a base for differences
+	rev := clock.Micros(format.Int(c, &s.Rev, 0))
 	s.codeStart(c, rev)
 	c.Bool(&s.Expires)
 	c.Bool(&s.Payload.rewritable)

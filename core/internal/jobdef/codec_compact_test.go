@@ -63,7 +63,7 @@ func TestCompactGolden(t *testing.T) {
 
 // TestCompactMatchesJSON mixes the fields of several tasks at random.
 func TestCompactMatchesJSON(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // the cases must be reproducible
+	r := rand.New(rand.NewPCG(1, 1))
 	full, _ := goldenTask()
 	payloads := []Payload{{}, JSON(nil), JSON("<"), full.Payload}
 	for _, text := range []string{"", "null", "{ }", "\xff\x00\n", `{"$base64":"AA=="}`} {

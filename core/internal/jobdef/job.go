@@ -115,7 +115,7 @@ func (j Job) MarshalJSON() ([]byte, error) { return json.Marshal(j.ToJSON()) }
 func (j *Job) UnmarshalJSON(b []byte) error {
 	var v JobJSON
 	if err := json.Unmarshal(b, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the job ID
+		return err
 	}
 	*j = v.job()
 	return nil

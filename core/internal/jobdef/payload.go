@@ -73,7 +73,7 @@ func (p Payload) Decode(v any) error {
 	if len(p.data) == 0 {
 		return p.err
 	}
-	return json.Unmarshal(p.data, v) //nolint:wrapcheck // the caller adds the context
+	return json.Unmarshal(p.data, v)
 }
 
 // hasField reports whether the payload is a JSON object with the given lowercase field. Like
@@ -166,7 +166,7 @@ func (p *Payload) UnmarshalJSON(b []byte) error {
 	}
 	var coded map[string]string
 	if err := json.Unmarshal(b, &coded); err != nil {
-		return err //nolint:wrapcheck // the caller adds the job ID
+		return err
 	}
 	data, err := base64.StdEncoding.DecodeString(coded[base64Key])
 	if err != nil {

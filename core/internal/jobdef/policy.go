@@ -117,7 +117,7 @@ func (m Misfire) MarshalJSON() ([]byte, error) {
 func (m *Misfire) UnmarshalJSON(b []byte) error {
 	var v misfireJSON
 	if err := json.Unmarshal(b, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the job ID
+		return err
 	}
 	*m = Misfire(v.plainMisfire)
 	m.After = time.Duration(v.After)
@@ -142,7 +142,7 @@ func (r Retry) MarshalJSON() ([]byte, error) {
 func (r *Retry) UnmarshalJSON(b []byte) error {
 	var v retryJSON
 	if err := json.Unmarshal(b, &v); err != nil {
-		return err //nolint:wrapcheck // the caller adds the job ID
+		return err
 	}
 	*r = Retry(v.plainRetry)
 	r.Delay = time.Duration(v.Delay)

@@ -23,7 +23,7 @@ func (s *Spec) RetryAt(fire clock.Micros, n int, ended, requested clock.Micros) 
 	if jitter == noRetryJitter {
 		jitter = 0
 	}
-	u := float64(keyspace.Mix(keyspace.Hash(s.ID)^uint64(fire)+uint64(n))>>11) / (1 << 53) //nolint:gosec // the value is positive
+	u := float64(keyspace.Mix(keyspace.Hash(s.ID)^uint64(fire)+uint64(n))>>11) / (1 << 53)
 
 	d := min(float64(delay)*math.Pow(2, float64(n-1)), float64(limit))
 	backoff := clock.FromDuration(time.Duration(d * (1 + jitter*(2*u-1))))

@@ -150,7 +150,7 @@ func (s *Spec) DueAt(fire clock.Micros) clock.Micros {
 	if gap := clock.FromTime(s.Resolved.Next(fire.Time())) - fire; gap > 0 {
 		jitter = min(jitter, gap)
 	}
-	return fire + clock.Micros(keyspace.Mix(keyspace.Hash(s.ID)^uint64(fire))%uint64(jitter)) //nolint:gosec // both are positive
+	return fire + clock.Micros(keyspace.Mix(keyspace.Hash(s.ID)^uint64(fire))%uint64(jitter))
 }
 
 // CountDue counts the fire times from f onwards that are due by t, and returns the last of them. It

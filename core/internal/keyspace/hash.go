@@ -5,7 +5,7 @@ const DefaultStripes = 64
 
 // StripeOf returns the stripe (the shard of the due index) to which a key belongs.
 func StripeOf(key string, stripes int) int {
-	return int(Hash(key) % uint64(stripes)) //nolint:gosec // stripes is 1 to 4096
+	return int(Hash(key) % uint64(stripes))
 }
 
 // Hash returns the FNV-1a hash of s with a final mixing step, so that keys that differ only

@@ -26,8 +26,8 @@ var taskIDEncoding = base32.NewEncoding(taskIDDigits).WithPadding(base32.NoPaddi
 // listing holds the newest tasks.
 func NewTaskID(now clock.Micros) string {
 	var b [15]byte
-	binary.BigEndian.PutUint64(b[:], ^uint64(now)<<8) //nolint:gosec // 56 bits of time
-	_, _ = rand.Read(b[7:])                           // never fails
+	binary.BigEndian.PutUint64(b[:], ^uint64(now)<<8)
+	_, _ = rand.Read(b[7:]) // never fails
 	return taskIDEncoding.EncodeToString(b[:])
 }
 

@@ -251,7 +251,7 @@ func (r *restorer) parcelOf(item *Item) *parcel {
 // if this store's clock, from which new tokens are derived, is ahead of that.
 func (r *restorer) tokenFloor() uint64 {
 	if old := clock.FromTime(r.options.OldTime); old > r.now() {
-		return uint64(old) //nolint:gosec // the value is positive
+		return uint64(old)
 	}
 	return 0
 }

@@ -168,7 +168,7 @@ func deliveryBackoff(age clock.Micros) clock.Micros {
 // deliveryJitter returns a delay below limit that differs between upstream jobs, so that the jobs
 // that wait for one downstream job do not all try again at once.
 func deliveryJitter(upstream string, now, limit clock.Micros) clock.Micros {
-	return clock.Micros(keyspace.Mix(keyspace.Hash(upstream)^uint64(now)) % uint64(limit)) //nolint:gosec // both are positive
+	return clock.Micros(keyspace.Mix(keyspace.Hash(upstream)^uint64(now)) % uint64(limit))
 }
 
 // needsEviction reports whether a downstream job has no room for the receipt of a delivery.

@@ -75,7 +75,7 @@ func (h *Hold) UnmarshalJSON(b []byte) error {
 	err := json.Unmarshal(b, &stored)
 	*h = Hold(stored.holdFields)
 	h.Strict = !stored.Monitoring
-	return err //nolint:wrapcheck // the caller names the record
+	return err
 }
 
 // A Cordon stops the pods with a given name from starting runs.

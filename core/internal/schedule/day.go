@@ -19,7 +19,7 @@ const (
 
 // DayOf returns the Day for the given date.
 func DayOf(year int, month time.Month, day int) Day {
-	return Day(time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Unix() / (24 * 60 * 60)) //nolint:gosec // years have four digits
+	return Day(time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Unix() / (24 * 60 * 60))
 }
 
 // ParseDay parses a date in the format YYYY-MM-DD. The year must be 1970 or later.

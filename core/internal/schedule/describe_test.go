@@ -112,7 +112,7 @@ func TestScheduleWords(t *testing.T) {
 // the kinds of schedule whose description is easy to derive from their fire times.
 func TestScheduleWordsAgainstFireTimes(t *testing.T) {
 	seed := *scheduleSeed
-	r := rand.New(rand.NewPCG(seed, 3)) //nolint:gosec // test data
+	r := rand.New(rand.NewPCG(seed, 3))
 	from := time.Date(2026, 2, 2, 0, 0, 0, 0, time.UTC).Add(-1)
 	for range 500 {
 		expr := fmt.Sprintf("%d %d,%d %s", r.IntN(60), r.IntN(24), r.IntN(24),
@@ -151,7 +151,7 @@ func TestScheduleWordsAgainstFireTimes(t *testing.T) {
 // times.
 func TestScheduleWordsAreComplete(t *testing.T) {
 	seed := *scheduleSeed
-	r := rand.New(rand.NewPCG(seed, 4)) //nolint:gosec // test data
+	r := rand.New(rand.NewPCG(seed, 4))
 	type fired struct {
 		expr string
 		hash uint64

@@ -35,7 +35,7 @@ func MergeDays(days []DayRange) (ExcludedDates, error) {
 	last := Day(-1)
 	add := func() {
 		if last >= first {
-			b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(first)), uint32(last)) //nolint:gosec // not negative
+			b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(first)), uint32(last))
 			n++
 		}
 	}
@@ -64,7 +64,7 @@ func (o ExcludedDates) Empty() bool { return o == ExcludedDates{} }
 func rangeAt(ranges string, i int) (first, last Day) {
 	word := func(k int) Day {
 		r := ranges[8*i+k:]
-		return Day(uint32(r[0])<<24 | uint32(r[1])<<16 | uint32(r[2])<<8 | uint32(r[3])) //nolint:gosec // MergeDays encoded the value from a Day
+		return Day(uint32(r[0])<<24 | uint32(r[1])<<16 | uint32(r[2])<<8 | uint32(r[3]))
 	}
 	return word(0), word(4)
 }

@@ -41,7 +41,7 @@ var oracleChanges = []struct{ zone, at string }{
 
 func TestCronOracle(t *testing.T) {
 	seed := *scheduleSeed
-	r := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // test data
+	r := rand.New(rand.NewPCG(seed, 0))
 	compared := 0
 	for _, c := range oracleChanges {
 		at := instant(t, c.at)
@@ -305,7 +305,7 @@ func TestCronSearchBound(t *testing.T) {
 // After matches repeated calls of Next.
 func TestScheduleProperties(t *testing.T) {
 	seed := *scheduleSeed
-	r := rand.New(rand.NewPCG(seed, 1)) //nolint:gosec // test data
+	r := rand.New(rand.NewPCG(seed, 1))
 	for range 300 {
 		c := oracleChanges[r.IntN(len(oracleChanges))]
 		at := instant(t, c.at)

@@ -23,7 +23,7 @@ var unionChanges = []string{
 // a minute. Every other union excludes the date of the change.
 func TestUnionOracle(t *testing.T) {
 	seed := *scheduleSeed
-	random := rand.New(rand.NewPCG(seed, 1)) //nolint:gosec // test data
+	random := rand.New(rand.NewPCG(seed, 1))
 	shared := 0
 	for _, change := range unionChanges {
 		at := instant(t, change)

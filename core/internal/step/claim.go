@@ -185,7 +185,7 @@ func (s *stepper) claim(i int) {
 // claimFor claims the run at index i for the given session, with a new fencing token.
 func (s *stepper) claimFor(i int, session string) {
 	r := &s.state.Runs[i]
-	s.state.Token = max(s.state.Token+1, uint64(s.env.Now)) //nolint:gosec // the value is positive
+	s.state.Token = max(s.state.Token+1, uint64(s.env.Now))
 	r.Claim = s.env.NextClaim()
 	r.Token = s.state.Token
 	r.At = s.env.Now

@@ -60,7 +60,7 @@ func (state *State) decodeFields(b []byte) (tail []byte, err error) {
 // codeFields describes the compact form. Times are relative to the revision, which is a timestamp.
 func (state *State) codeFields(c *format.Coder) {
 	rev := format.Int(c, &state.SpecRev, 0)
-	base := clock.Micros(rev) //nolint:gosec // only a base for differences
+	base := clock.Micros(rev)
 	c.ID(&state.Epoch)
 	c.Time(&state.Cursor, base)
 	c.Text(&state.Lane)

@@ -16,14 +16,14 @@ type randomState State
 func (randomState) Generate(r *rand.Rand, size int) reflect.Value {
 	g := generator{r}
 	st := randomState{
-		Format: 1, SpecRev: r.Uint64(), Epoch: g.text(), Mode: Mode(r.Intn(3)), PauseReason: g.text(), Since: g.instant(), //nolint:gosec // the value is small
+		Format: 1, SpecRev: r.Uint64(), Epoch: g.text(), Mode: Mode(r.Intn(3)), PauseReason: g.text(), Since: g.instant(),
 		Until: g.instant(), RemoveAt: g.instant(), Cursor: g.instant(), Last: g.instant(), Manual: g.instant(),
-		BusySince: g.instant(), OverlapUntil: g.instant(), Token: r.Uint64(), Claimed: uint64(r.Intn(3)), Seq: r.Uint64() >> r.Intn(64), Holder: g.text(), //nolint:gosec // the value is positive
+		BusySince: g.instant(), OverlapUntil: g.instant(), Token: r.Uint64(), Claimed: uint64(r.Intn(3)), Seq: r.Uint64() >> r.Intn(64), Holder: g.text(),
 	}
 	st.Place = Place{g.instant(), g.instant(), placeKind(r.Intn(3))}
 	for range r.Intn(min(size, simswitch.MaxLiveRuns) + 1) {
 		st.Runs = append(st.Runs, Run{
-			Fire: g.instant(), Nominal: g.instant(), Attempt: r.Intn(4), Takeovers: r.Intn(3), Cause: Cause(r.Intn(4)), //nolint:gosec // the value is small
+			Fire: g.instant(), Nominal: g.instant(), Attempt: r.Intn(4), Takeovers: r.Intn(3), Cause: Cause(r.Intn(4)),
 			Claim: g.text(), Token: r.Uint64(), At: g.instant(), Due: g.instant(), Cancel: g.text(),
 		})
 	}
@@ -60,7 +60,7 @@ func (g generator) text() string {
 
 func (g generator) recent() RecentOutcome {
 	o := RecentOutcome{
-		Fire: 1 + clock.Micros(g.Int63n(4e15)), Kind: OutcomeKind(1 + g.Intn(7)), Count: 1 + g.Intn(2)*g.Intn(1e6), //nolint:gosec // the value is small
+		Fire: 1 + clock.Micros(g.Int63n(4e15)), Kind: OutcomeKind(1 + g.Intn(7)), Count: 1 + g.Intn(2)*g.Intn(1e6),
 		Attempt: g.Intn(3), Session: g.text(), HasDetails: g.Intn(2) == 0,
 	}
 	o.Start = g.maybe(o.Fire + clock.Micros(g.Int63n(1e9)))

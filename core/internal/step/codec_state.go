@@ -100,7 +100,7 @@ func appendRun(b []byte, run *Run) []byte {
 	b = strconv.AppendInt(append(b, `{"f":`...), int64(run.Fire), 10)
 	b = fastjson.AppendInt(b, `,"n":`, int64(run.Nominal))
 	b = strconv.AppendInt(append(b, `,"a":`...), int64(run.Attempt), 10)
-	b = fastjson.AppendNumber(b, `,"k":`, uint64(run.Takeovers)) //nolint:gosec // never negative
+	b = fastjson.AppendNumber(b, `,"k":`, uint64(run.Takeovers))
 	b = fastjson.AppendNumber(b, `,"c":`, uint64(run.Cause))
 	b = fastjson.AppendText(b, `,"id":`, run.Claim)
 	b = fastjson.AppendNumber(b, `,"t":`, run.Token)

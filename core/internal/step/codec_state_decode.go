@@ -91,7 +91,7 @@ func (d *decoder) stateField(state *State, name []byte) {
 	case "e":
 		state.Epoch = d.Text()
 	case "m":
-		state.Mode = Mode(d.Uint(uint64(ModeDeleted))) //nolint:gosec // Uint checks the range
+		state.Mode = Mode(d.Uint(uint64(ModeDeleted)))
 	case "why":
 		state.PauseReason = d.Text()
 	case "since":
@@ -202,7 +202,7 @@ func (d *decoder) runField(run *Run, name []byte) {
 	case "k":
 		run.Takeovers = d.Int(maxStoredCount)
 	case "c":
-		run.Cause = Cause(d.Uint(uint64(CauseBackfill))) //nolint:gosec // Uint checks the range
+		run.Cause = Cause(d.Uint(uint64(CauseBackfill)))
 	case "id":
 		run.Claim = d.Text()
 	case "t":
@@ -296,7 +296,7 @@ func (d *decoder) recent() RecentOutcome {
 			d.Check(o.Fire > 0 && o.Fire <= clock.MaxInstant, "the value is out of range")
 			d.lastFire = o.Fire
 		case recentKind:
-			o.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap))) //nolint:gosec // Uint checks the range
+			o.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap)))
 		case recentLate:
 			late, started = d.wholeMillis()
 		case recentTook:
@@ -405,7 +405,7 @@ func (d *decoder) attemptField(attempt *runAttempt, name []byte) {
 	case "a":
 		attempt.Attempt = d.Int(maxStoredCount)
 	case "k":
-		attempt.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap))) //nolint:gosec // Uint checks the range
+		attempt.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap)))
 	case "s":
 		attempt.Session = d.Text()
 	case "b":

@@ -212,7 +212,6 @@ func TestStateRoundTrip(t *testing.T) {
 		}
 		return false
 	}
-	//nolint:gosec // the cases must be reproducible
 	if err := quick.Check(property, &quick.Config{MaxCount: 1000, Rand: rand.New(rand.NewSource(seed))}); err != nil {
 		t.Errorf("seed %d: %.200v", seed, err)
 	}

@@ -91,7 +91,7 @@ func (s *stepper) skipRange(last clock.Micros, n int, kind OutcomeKind, reason s
 	} else {
 		s.budget -= min(n, s.budget)
 	}
-	s.state.Counts.Fires += uint64(n) //nolint:gosec // the value is positive
+	s.state.Counts.Fires += uint64(n)
 	s.record(EndedRun{Run: Run{Fire: s.state.Cursor}, Through: last, Count: n, Kind: kind, End: s.env.Now, Reason: reason})
 	if last <= s.env.Now {
 		s.restartInterval(s.env.Now)

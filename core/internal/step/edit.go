@@ -189,7 +189,7 @@ func (s *stepper) resetCounters() {
 // nextRev returns the revision number for a new definition. Pods cache definitions by this number,
 // so it must never be reused. It is derived from the clock, because the previous number is lost
 // when a tombstone is removed or a failover discards the latest write.
-func (s *stepper) nextRev() uint64 { return max(s.state.SpecRev+1, uint64(s.env.Now)) } //nolint:gosec // the value is positive
+func (s *stepper) nextRev() uint64 { return max(s.state.SpecRev+1, uint64(s.env.Now)) }
 
 // redefine makes next the job's current definition.
 func (s *stepper) redefine(next *jobdef.Spec) {

@@ -73,7 +73,7 @@ func (f *PodFailure) streak() Streak {
 	if f == nil {
 		return Streak{}
 	}
-	return Streak{Count: uint64(f.Triggers), Since: f.Since} //nolint:gosec // a count is never negative
+	return Streak{Count: uint64(f.Triggers), Since: f.Since}
 }
 
 // streakAfter returns the streak that the job has once ended is recorded.

@@ -228,7 +228,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 		return false
 	}
 
-	back := uint64(len(s.state.Recent) - i) //nolint:gosec // the value is positive
+	back := uint64(len(s.state.Recent) - i)
 	o := EndedRun{
 		Run:     *event.Run,
 		Count:   1,

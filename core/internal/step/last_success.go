@@ -89,7 +89,7 @@ func (state *State) LastSuccessFire(spec *jobdef.Spec) clock.Micros {
 	for i := len(state.Recent) - 1; i >= 0; i-- {
 		o := &state.Recent[i]
 		scheduled := o.Fire%clock.Millisecond == 0
-		afterEdit := uint64(o.Fire) > spec.Rev //nolint:gosec // a positive time
+		afterEdit := uint64(o.Fire) > spec.Rev
 		if o.Kind == Succeeded && scheduled && afterEdit {
 			return max(state.SuccessFire, o.Fire)
 		}
@@ -118,6 +118,6 @@ func (state *State) SuccessTimer(spec *jobdef.Spec) clock.Micros {
 		return 0
 	}
 	start := max(state.LastSuccess(), state.LastSuccessFire(spec), state.Since)
-	start = cmp.Or(start, clock.Micros(spec.Rev)) //nolint:gosec // revision numbers are timestamps
+	start = cmp.Or(start, clock.Micros(spec.Rev))
 	return max(start, clock.FromTime(spec.NotBefore))
 }

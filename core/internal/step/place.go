@@ -59,7 +59,7 @@ func (state *State) hasPlace(scheduled clock.Micros) bool {
 // Rank returns the number that orders the tasks of a group that have the same position.
 func (state *State) Rank() uint64 {
 	if state.hasPlace(cmp.Or(state.Cursor, state.Place.Fire)) { // a paused or failed task has no cursor
-		return uint64(state.Place.Rank) //nolint:gosec // a positive time
+		return uint64(state.Place.Rank)
 	}
 	return state.SpecRev
 }

@@ -49,7 +49,7 @@ func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
 		}
 	}
 	if spec.MaxRuns > 0 {
-		p.Runs = max(0, int(state.Claimed)-queued) //nolint:gosec // a count
+		p.Runs = max(0, int(state.Claimed)-queued)
 	}
 	for _, r := range state.activeSkips(now).Ranges {
 		p.Skips = append(p.Skips, Skip{From: r.From.Time(), Through: r.Through.Time(), Reason: r.Reason})
@@ -98,7 +98,7 @@ func (s *stepper) restoreProgress(next *jobdef.Spec, progress *Progress) {
 	if progress == nil {
 		return
 	}
-	s.state.Claimed = uint64(progress.Runs) //nolint:gosec // validated
+	s.state.Claimed = uint64(progress.Runs)
 	s.state.IntervalStart = clock.FromTime(progress.IntervalStart)
 	if at := next.OneOff(); at == clock.FromTime(progress.Fired) {
 		s.state.Last = max(s.state.Last, at)

@@ -205,8 +205,8 @@ func (c *cluster) administer(typ, a, b int) error {
 // someJob derives a job definition from two random bytes.
 func someJob(a, b int, now clock.Micros) *jobdef.Job {
 	j := &jobdef.Job{
-		ID: "job", Schedule: someSchedule(a, now), Overlap: jobdef.Overlap(b % 4), Recover: jobdef.Recover(b / 4 % 3), //nolint:gosec // the value is small
-		Misfire: jobdef.Misfire{Mode: jobdef.MisfireMode(b / 8 % 3)}, Claim: jobdef.Claim(a / 8 % 3), //nolint:gosec // the value is small
+		ID: "job", Schedule: someSchedule(a, now), Overlap: jobdef.Overlap(b % 4), Recover: jobdef.Recover(b / 4 % 3),
+		Misfire: jobdef.Misfire{Mode: jobdef.MisfireMode(b / 8 % 3)}, Claim: jobdef.Claim(a / 8 % 3),
 		Keep: 3,
 	}
 	if b&32 != 0 {
@@ -253,7 +253,7 @@ func edit(j *jobdef.Job, a, b int, now clock.Micros) {
 	case 0, 1:
 		j.Schedule = someSchedule(a, now)
 	case 2:
-		j.Overlap = jobdef.Overlap(a % 4) //nolint:gosec // the value is small
+		j.Overlap = jobdef.Overlap(a % 4)
 	case 3:
 		j.MaxRuns = a % 20
 	case 4:
@@ -261,7 +261,7 @@ func edit(j *jobdef.Job, a, b int, now clock.Micros) {
 	case 5:
 		j.NotAfter, j.NotBefore = time.Time{}, now.Time().Add(time.Duration(a-100)*time.Second)
 	case 6:
-		j.Misfire.Mode, j.Recover = jobdef.MisfireMode(a%3), jobdef.Recover(a/3%3) //nolint:gosec // the value is small
+		j.Misfire.Mode, j.Recover = jobdef.MisfireMode(a%3), jobdef.Recover(a/3%3)
 	default:
 		j.Retry.Max, j.Priority = a%4, b%100
 	}

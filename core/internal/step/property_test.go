@@ -41,7 +41,7 @@ func tryMoves(seed uint64) error {
 const gameTime = 40 * clock.Day
 
 func randomMoves(seed uint64) []testMove {
-	r := rand.New(rand.NewPCG(seed, 17)) //nolint:gosec // the sequences must be reproducible
+	r := rand.New(rand.NewPCG(seed, 17))
 	moves := make([]testMove, 20+r.IntN(300))
 	for i := range moves {
 		moves[i] = testMove{byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}

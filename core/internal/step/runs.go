@@ -40,7 +40,7 @@ func (s *stepper) end(i int, ended EndedRun) {
 
 // record adds an outcome to the counters, the effects and the recent outcomes.
 func (s *stepper) record(ended EndedRun) {
-	*s.state.Counts.of(ended.Kind) += uint64(ended.Count) //nolint:gosec // the value is positive
+	*s.state.Counts.of(ended.Kind) += uint64(ended.Count)
 	ended.Seq = s.state.Seq
 	s.state.Seq++
 	s.effects.Ended = append(s.effects.Ended, ended)

@@ -178,7 +178,7 @@ func (a *args) policies(j *jobdef.Job) {
 			*list = strings.Split(text, ", ")
 		}
 	}
-	j.Keep, j.Revision = a.number("keep", j.Keep), uint64(a.number("revision", int(j.Revision))) //nolint:gosec // the value is small
+	j.Keep, j.Revision = a.number("keep", j.Keep), uint64(a.number("revision", int(j.Revision)))
 	j.NotBefore = a.instant("not-before", clock.FromTime(j.NotBefore)).Time()
 	j.NotAfter = a.instant("not-after", clock.FromTime(j.NotAfter)).Time()
 }

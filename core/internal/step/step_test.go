@@ -41,7 +41,7 @@ func TestStep(t *testing.T) {
 				}
 				return sc.out.String()
 			})
-			b, err := os.ReadFile(path) //nolint:gosec // the path comes from testdata
+			b, err := os.ReadFile(path)
 			if n := strings.Count(string(b), "\n"); err != nil || n >= 120 {
 				t.Errorf("%s has %d lines, %v: keep it under 120", path, n, err)
 			}
@@ -131,7 +131,7 @@ func (sc *script) command(cmd string, a *args) error {
 		sc.counts()
 		return nil
 	case "rank":
-		fmt.Fprintln(&sc.out, clockText(clock.Micros(sc.st.Rank()))) //nolint:gosec // a time
+		fmt.Fprintln(&sc.out, clockText(clock.Micros(sc.st.Rank())))
 		return nil
 	case "work":
 		return sc.work(a)

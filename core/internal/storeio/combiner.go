@@ -113,7 +113,7 @@ func (c *combiner[In, Out]) batchFor(ctx context.Context, key string) *combinedB
 	})
 	if i < 0 {
 		b := &combinedBatch[In, Out]{done: make(chan struct{}), keys: make(map[string]bool, smallBatch)}
-		b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(ctx)) //nolint:gosec // cancelled by abandon or drain
+		b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(ctx))
 		i = len(c.queue)
 		c.queue = append(c.queue, b)
 	}

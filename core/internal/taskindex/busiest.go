@@ -156,5 +156,5 @@ func readEach[T, R any](ctx context.Context, x *Index, items []T, read func(*Ind
 		})
 	}
 	readers.Wait()
-	return results, cmp.Or(failures...) //nolint:wrapcheck // selects the first error
+	return results, cmp.Or(failures...)
 }

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-const secret = "0123456789abcdef0123456789abcdef" //nolint:gosec // for a private test network
+const secret = "0123456789abcdef0123456789abcdef"
 
 // limit only turns a hang into a failure. It equals waitfor.Limit, which this module cannot import
 // without depending on the root module.
@@ -105,7 +105,7 @@ func (c *cluster) must(args ...string) string {
 }
 
 func (c *cluster) write(name, text string) {
-	if err := os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o644); err != nil { //nolint:gosec // the pods run as another user
+	if err := os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o644); err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -64,7 +64,7 @@ func AppendThousandths(b []byte, m int64) []byte {
 	if frac == 0 {
 		return b
 	}
-	b = append(b, '.', '0'+byte(frac/100), '0'+byte(frac/10%10), '0'+byte(frac%10)) //nolint:gosec // single digits
+	b = append(b, '.', '0'+byte(frac/100), '0'+byte(frac/10%10), '0'+byte(frac%10))
 	for b[len(b)-1] == '0' {
 		b = b[:len(b)-1]
 	}

@@ -54,7 +54,7 @@ func (d *Decoder) Int(limit int) int { return int(d.natural(int64(limit))) }
 
 // natural reads an integer between 0 and limit.
 func (d *Decoder) natural(limit int64) int64 {
-	return int64(d.Uint(uint64(max(limit, 0)))) //nolint:gosec // the result is at most limit
+	return int64(d.Uint(uint64(max(limit, 0))))
 }
 
 // checkWhole records an error if a fraction or an exponent follows.

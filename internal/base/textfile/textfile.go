@@ -54,7 +54,7 @@ func ReadUnchecked(r io.Reader, limit int64) ([]byte, error) {
 	var b bytes.Buffer
 	b.Grow(int(size) + bytes.MinRead)
 	if _, err := b.ReadFrom(io.LimitReader(Reader(r), limit+1)); err != nil {
-		return nil, err //nolint:wrapcheck // the caller names the input
+		return nil, err
 	}
 	if int64(b.Len()) > limit {
 		return nil, &TooLargeError{limit}
@@ -90,7 +90,7 @@ func ReadFile(name string, limit int64) ([]byte, error) { return open(name, limi
 func open(name string, limit int64, read func(io.Reader, int64) ([]byte, error)) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the error already names the file and the operation
+		return nil, err
 	}
 	defer f.Close() //nolint:errcheck // the file is read-only
 	text, err := read(f, limit)

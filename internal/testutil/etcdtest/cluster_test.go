@@ -108,7 +108,7 @@ func TestRelease_EtcdTLS(t *testing.T) {
 	a := proctest.NewAuthority(t)
 	e := etcdtest.Start(t, etcdtest.Options{Members: 3, NoFsync: true, Steady: true, Authority: a, ClientCerts: true})
 	etcdPut(t, e.Client(t), "a")
-	dial := &tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the test checks client certificates, not the server's
+	dial := &tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
 	if c, err := dial.DialContext(t.Context(), "tcp", e.Members[0].Addr); err == nil {
 		defer c.Close()
 		if err := c.SetReadDeadline(time.Now().Add(waitfor.Limit)); err != nil {

@@ -70,7 +70,7 @@ type deltaState struct {
 // versionDelta returns v minus the previous version. The arithmetic wraps, so any difference can be
 // encoded.
 func (c *deltaState) versionDelta(v uint64) int64 {
-	delta := int64(v - c.version) //nolint:gosec // overflow is intended
+	delta := int64(v - c.version)
 	c.version = v
 	return delta
 }
@@ -84,7 +84,7 @@ func (c *deltaState) dueDelta(due int64) int64 {
 
 // nextVersion is the inverse of versionDelta.
 func (c *deltaState) nextVersion(delta int64) uint64 {
-	c.version += uint64(delta) //nolint:gosec // overflow is intended
+	c.version += uint64(delta)
 	return c.version
 }
 

@@ -103,7 +103,7 @@ func (snap *snapshot) write(w io.Writer) error {
 	index, hash := md.verified.result()
 	b = pack.AppendString(pack.AppendUint(b, index), hash)
 	head := append([]byte(snapshotMagic), snapshotFormat)
-	head = binary.LittleEndian.AppendUint32(head, uint32(len(b))) //nolint:gosec // at most a few kilobytes
+	head = binary.LittleEndian.AppendUint32(head, uint32(len(b)))
 	head = append(head, b...)
 	head = binary.LittleEndian.AppendUint32(head, crc32.Checksum(head, snapshotCRCTable))
 	if _, err := w.Write(head); err != nil {

@@ -57,7 +57,7 @@ func checkPages(r io.ReaderAt, length int64, onValue func(bucket, key []byte, si
 	if err != nil {
 		return err
 	}
-	if int64(meta.pages) > length/meta.size { //nolint:gosec // a page count fits in an int64
+	if int64(meta.pages) > length/meta.size {
 		return fmt.Errorf("%w: the file is truncated: it has %d bytes, but needs %d pages of %d bytes", errDBCorrupt, length, meta.pages, meta.size)
 	}
 	w := &pageChecker{r: r, meta: meta, seen: make([]uint64, meta.pages/64+1), onValue: onValue}
@@ -144,12 +144,12 @@ func (w *pageChecker) read(id uint64) ([]byte, error) {
 		}
 		w.seen[i/64] |= 1 << (i % 64)
 	}
-	b := make([]byte, (int64(overflow)+1)*w.meta.size) //nolint:gosec // bounded by the file size
+	b := make([]byte, (int64(overflow)+1)*w.meta.size)
 	return b, w.readAt(b, id)
 }
 
 func (w *pageChecker) readAt(b []byte, id uint64) error {
-	if _, err := w.r.ReadAt(b, int64(id)*w.meta.size); err != nil { //nolint:gosec // bounded by the file size
+	if _, err := w.r.ReadAt(b, int64(id)*w.meta.size); err != nil {
 		return fmt.Errorf("read page %d: %w", id, err)
 	}
 	return nil

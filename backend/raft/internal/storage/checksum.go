@@ -38,13 +38,13 @@ func (s checksumLogStore) StoreLogs(logs []*hraft.Log) error {
 		copies[i].Extensions = binary.LittleEndian.AppendUint32(append([]byte(nil), log.Extensions...), logChecksum(log))
 		checksummed[i] = &copies[i]
 	}
-	return s.LogStore.StoreLogs(checksummed) //nolint:wrapcheck // passed through to Raft
+	return s.LogStore.StoreLogs(checksummed)
 }
 
 func (s checksumLogStore) GetLog(index uint64, log *hraft.Log) error {
 	*log = hraft.Log{}
 	if err := s.LogStore.GetLog(index, log); err != nil {
-		return err //nolint:wrapcheck // Raft compares this error
+		return err
 	}
 	n := len(log.Extensions) - checksumSize
 	if n < 0 || log.Index != index {
@@ -79,7 +79,7 @@ func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 type checksumStableStore struct{ hraft.StableStore }
 
 func (s checksumStableStore) Set(key, val []byte) error {
-	return s.StableStore.Set(key, binary.LittleEndian.AppendUint32(append([]byte(nil), val...), valueChecksum(key, val))) //nolint:wrapcheck // passed through to Raft
+	return s.StableStore.Set(key, binary.LittleEndian.AppendUint32(append([]byte(nil), val...), valueChecksum(key, val)))
 }
 
 func (s checksumStableStore) Get(key []byte) ([]byte, error) {
@@ -88,7 +88,7 @@ func (s checksumStableStore) Get(key []byte) ([]byte, error) {
 		return nil, errKeyNotFound
 	}
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the watchdog adds the operation
+		return nil, err
 	}
 	n := len(b) - checksumSize
 	if n < 0 || binary.LittleEndian.Uint32(b[n:]) != valueChecksum(key, b[:n]) {

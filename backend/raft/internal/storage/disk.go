@@ -206,7 +206,7 @@ type watchedFile struct {
 func (f watchedFile) ReadAt(b []byte, off int64) (int, error) {
 	slot := f.watchdog.begin(opOpen)
 	defer f.watchdog.end(slot)
-	return f.ReaderAt.ReadAt(b, off) //nolint:wrapcheck // the error includes the path
+	return f.ReaderAt.ReadAt(b, off)
 }
 
 // LogBytes returns the number of bytes logged since the last snapshot.

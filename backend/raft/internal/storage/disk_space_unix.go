@@ -20,7 +20,7 @@ func statDiskSpace(dir string) (size, free int64) {
 // spaceOf converts the block counts of a file system to bytes.
 func spaceOf(fs *syscall.Statfs_t) (size, free int64) {
 	unit := blockUnit(fs)
-	return int64(fs.Blocks) * unit, int64(fs.Bavail) * unit //nolint:gosec // disk sizes fit in an int64
+	return int64(fs.Blocks) * unit, int64(fs.Bavail) * unit
 }
 
 // allocatedBytes returns the space that a file takes, which is less than its size if it is sparse.

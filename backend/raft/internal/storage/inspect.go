@@ -54,7 +54,7 @@ func (d *Disk) info() (DirInfo, error) {
 	}
 	last, err := d.LogStore().LastIndex()
 	if err != nil || last <= s.Index {
-		return s, err //nolint:wrapcheck // the error includes the path
+		return s, err
 	}
 	var log hraft.Log
 	if err := d.LogStore().GetLog(last, &log); err != nil {

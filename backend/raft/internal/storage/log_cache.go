@@ -33,14 +33,14 @@ func (c *cachedLogStore) GetLog(index uint64, log *hraft.Log) error {
 		return nil
 	}
 	c.mu.RUnlock()
-	return c.LogStore.GetLog(index, log) //nolint:wrapcheck // passed through to Raft
+	return c.LogStore.GetLog(index, log)
 }
 
 func (c *cachedLogStore) StoreLog(log *hraft.Log) error { return c.StoreLogs([]*hraft.Log{log}) }
 
 func (c *cachedLogStore) StoreLogs(logs []*hraft.Log) error {
 	if err := c.LogStore.StoreLogs(logs); err != nil {
-		return err //nolint:wrapcheck // passed through to Raft
+		return err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,5 +74,5 @@ func (c *cachedLogStore) DeleteRange(first, last uint64) error {
 		c.drop(len(c.latest))
 	}
 	c.mu.Unlock()
-	return c.LogStore.DeleteRange(first, last) //nolint:wrapcheck // passed through to Raft
+	return c.LogStore.DeleteRange(first, last)
 }

@@ -81,7 +81,7 @@ func (t *logSizeTracker) recordEntry(index uint64, size int64) {
 		t.sizes = append(t.sizes, 0)
 	}
 	t.add(at, -int64(t.sizes[at]))
-	t.sizes[at] = uint32(min(size, 1<<32-1)) //nolint:gosec // bounded by min
+	t.sizes[at] = uint32(min(size, 1<<32-1))
 	t.add(at, int64(t.sizes[at]))
 }
 
@@ -182,14 +182,14 @@ func (t *logSizeTracker) trailingEntries() uint64 {
 	var n int64
 	for at, size := range slices.Backward(t.sizes) {
 		// Entries after the snapshot are always kept, so they do not count towards the limit.
-		if t.first+uint64(at) <= t.snapshotIndex { //nolint:gosec // a slice index is not negative
+		if t.first+uint64(at) <= t.snapshotIndex {
 			if sum += int64(size); sum > t.scaled(t.trailingBytes) {
 				break
 			}
 		}
 		n++
 	}
-	return uint64(max(n, t.scaled(minTrailingEntries))) //nolint:gosec // a count
+	return uint64(max(n, t.scaled(minTrailingEntries)))
 }
 
 // onSnapshot sets the function to call after each snapshot. A nil function removes the hook.
@@ -222,7 +222,7 @@ func (s *sizedLogStore) StoreLog(log *hraft.Log) error { return s.StoreLogs([]*h
 
 func (s *sizedLogStore) StoreLogs(logs []*hraft.Log) error {
 	if err := s.LogStore.StoreLogs(logs); err != nil {
-		return err //nolint:wrapcheck // passed through to Raft
+		return err
 	}
 	for _, log := range logs {
 		s.logSize.recordEntry(log.Index, codec.EntrySize(log))
@@ -242,7 +242,7 @@ func (s *sizedSnapshotStore) Create(version hraft.SnapshotVersion, index, term u
 ) (hraft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // passed through to Raft
+		return nil, err
 	}
 	return &sizedSink{SnapshotSink: sink, logSize: s.logSize, index: index, resumed: time.Now()}, nil
 }
@@ -270,13 +270,13 @@ func (s *sizedSink) Write(b []byte) (int, error) {
 		time.Sleep(min(3*worked, maxSnapshotPause))
 		s.resumed = time.Now()
 	}
-	return n, err //nolint:wrapcheck // passed through to Raft
+	return n, err
 }
 
 // Close completes the snapshot and runs the snapshot hook. Raft truncates the log right afterwards.
 func (s *sizedSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
-		return err //nolint:wrapcheck // passed through to Raft
+		return err
 	}
 	s.logSize.recordSnapshot(s.index, s.size)
 	s.logSize.runSnapshotHook()

@@ -49,12 +49,12 @@ func (d *Disk) checkDB(name string) error {
 		return errDBMissing
 	}
 	if err != nil {
-		return err //nolint:wrapcheck // the error includes the path
+		return err
 	}
 	defer func() { _ = f.Close() }() // opened read-only
 	info, err := f.Stat()
 	if err != nil {
-		return err //nolint:wrapcheck // the error includes the path
+		return err
 	}
 	unknown := ""
 	err = checkPages(watchedFile{f, d.watchdog}, info.Size(), func(bucket, key []byte, size int) {

@@ -64,21 +64,21 @@ func (s memoryLogStore) FirstIndex() (uint64, error) {
 	if err := s.check(); err != nil {
 		return 0, err
 	}
-	return s.memory.logs.FirstIndex() //nolint:wrapcheck // passed through to Raft
+	return s.memory.logs.FirstIndex()
 }
 
 func (s memoryLogStore) LastIndex() (uint64, error) {
 	if err := s.check(); err != nil {
 		return 0, err
 	}
-	return s.memory.logs.LastIndex() //nolint:wrapcheck // passed through to Raft
+	return s.memory.logs.LastIndex()
 }
 
 func (s memoryLogStore) GetLog(index uint64, log *hraft.Log) error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	return s.memory.logs.GetLog(index, log) //nolint:wrapcheck // Raft compares this error
+	return s.memory.logs.GetLog(index, log)
 }
 
 func (s memoryLogStore) StoreLog(log *hraft.Log) error { return s.StoreLogs([]*hraft.Log{log}) }
@@ -88,14 +88,14 @@ func (s memoryLogStore) StoreLogs(logs []*hraft.Log) error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	return s.memory.logs.StoreLogs(logs) //nolint:wrapcheck // passed through to Raft
+	return s.memory.logs.StoreLogs(logs)
 }
 
 func (s memoryLogStore) DeleteRange(first, last uint64) error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	return s.memory.logs.DeleteRange(first, last) //nolint:wrapcheck // passed through to Raft
+	return s.memory.logs.DeleteRange(first, last)
 }
 
 type memoryStableStore struct{ memoryHandle }
@@ -104,28 +104,28 @@ func (s memoryStableStore) Set(key, val []byte) error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	return s.memory.logs.Set(key, val) //nolint:wrapcheck // passed through to Raft
+	return s.memory.logs.Set(key, val)
 }
 
 func (s memoryStableStore) Get(key []byte) ([]byte, error) {
 	if err := s.check(); err != nil {
 		return nil, err
 	}
-	return s.memory.logs.Get(key) //nolint:wrapcheck // Raft compares this error
+	return s.memory.logs.Get(key)
 }
 
 func (s memoryStableStore) SetUint64(key []byte, val uint64) error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	return s.memory.logs.SetUint64(key, val) //nolint:wrapcheck // passed through to Raft
+	return s.memory.logs.SetUint64(key, val)
 }
 
 func (s memoryStableStore) GetUint64(key []byte) (uint64, error) {
 	if err := s.check(); err != nil {
 		return 0, err
 	}
-	return s.memory.logs.GetUint64(key) //nolint:wrapcheck // Raft compares this error
+	return s.memory.logs.GetUint64(key)
 }
 
 // memorySnapshots keeps the latest completed snapshot. The in-memory store of hashicorp/raft is
@@ -192,7 +192,7 @@ func (s *memorySink) Write(b []byte) (int, error) {
 	if err := s.check(); err != nil {
 		return 0, err
 	}
-	return s.data.Write(b) //nolint:wrapcheck // bytes.Buffer never returns an error
+	return s.data.Write(b)
 }
 
 func (s *memorySink) Close() error {

@@ -163,7 +163,7 @@ func (d *Disk) recoverSnapshot(saved io.Reader, o RecoverOptions, target Recover
 		return RecoverReport{}, err
 	}
 	now := time.Now()
-	index, term := uint64(now.UnixMicro()), uint64(now.Unix()) //nolint:gosec // the current time is after 1970
+	index, term := uint64(now.UnixMicro()), uint64(now.Unix())
 	if err := d.StableStore().SetUint64([]byte(keyTerm), term); err != nil {
 		return RecoverReport{}, fmt.Errorf("cannot store the Raft term in %s: %w", d.dir, err)
 	}
@@ -180,12 +180,12 @@ func (d *Disk) writeSnapshot(r io.Reader, index, term uint64, configuration hraf
 	_, trans := hraft.NewInmemTransport(configuration.Servers[0].Address)
 	sink, err := d.SnapshotStore().Create(hraft.SnapshotVersionMax, index, term, configuration, 1, trans)
 	if err != nil {
-		return err //nolint:wrapcheck // the caller wraps it
+		return err
 	}
 	if _, err := io.Copy(sink, r); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
-	return sink.Close() //nolint:wrapcheck // the caller wraps it
+	return sink.Close()
 }
 
 // beginRecovery records the new epoch before anything else changes. It reuses the epoch of an

@@ -39,7 +39,7 @@ func (s syncedSnapshotStore) Create(version hraft.SnapshotVersion, index, term u
 ) (hraft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // passed through to Raft
+		return nil, err
 	}
 	if err := fsync.Dir(filepath.Join(s.dir, sink.ID()+snapshotTempSuffix)); err != nil { // Create has created both files
 		return nil, errors.Join(err, sink.Cancel())

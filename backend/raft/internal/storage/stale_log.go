@@ -65,7 +65,7 @@ func (s supersedingSnapshotStore) Create(version hraft.SnapshotVersion, index, t
 ) (hraft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // passed through to Raft
+		return nil, err
 	}
 	return &supersedingSink{SnapshotSink: sink, logs: s.logs, index: index, term: term}, nil
 }
@@ -79,7 +79,7 @@ type supersedingSink struct {
 
 func (s *supersedingSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
-		return err //nolint:wrapcheck // passed through to Raft
+		return err
 	}
 	return discardStaleLog(s.logs, s.index, s.term)
 }

@@ -73,13 +73,13 @@ func (d *Disk) checkState() error {
 func (d *Disk) readSnapshots(dir string) ([]storedSnapshot, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the error includes the path
+		return nil, err
 	}
 	var all []storedSnapshot
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), snapshotTempSuffix) {
 			if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
-				return nil, err //nolint:wrapcheck // the error includes the path
+				return nil, err
 			}
 			continue
 		}
@@ -128,14 +128,14 @@ func (d *Disk) readSnapshot(dir string) (hraft.SnapshotMeta, error) {
 	}
 	b, err := os.ReadFile(filepath.Join(dir, "meta.json"))
 	if err != nil {
-		return meta.SnapshotMeta, err //nolint:wrapcheck // the error includes the path
+		return meta.SnapshotMeta, err
 	}
 	if err := json.Unmarshal(b, &meta); err != nil { //nolint:musttag // hashicorp/raft writes the file without tags
 		return meta.SnapshotMeta, fmt.Errorf("meta.json: %w", err)
 	}
 	f, err := os.Open(filepath.Join(dir, "state.bin"))
 	if err != nil {
-		return meta.SnapshotMeta, err //nolint:wrapcheck // the error includes the path
+		return meta.SnapshotMeta, err
 	}
 	defer func() { _ = f.Close() }() // opened read-only
 	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
@@ -158,7 +158,7 @@ func (d *Disk) checkLog(snapshot uint64) (last uint64, err error) {
 	}
 	d.watchdog.end(slot)
 	if err != nil {
-		return 0, err //nolint:wrapcheck // the caller adds the path
+		return 0, err
 	}
 	if first > snapshot+1 {
 		return 0, fmt.Errorf("%w: the log begins at entry %d, but the latest intact snapshot ends at entry %d", errNoUsableSnapshot, first, snapshot)

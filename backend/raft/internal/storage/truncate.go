@@ -18,7 +18,7 @@ func (s *sizedLogStore) DeleteRange(first, last uint64) error {
 		began, before := time.Now(), s.logSize.recorded.Load()
 		end := s.logSize.batchEnd(first, last, 2*appended) // the log must shrink at any rate of writes
 		if err := s.LogStore.DeleteRange(first, end); err != nil {
-			return err //nolint:wrapcheck // passed through to Raft
+			return err
 		}
 		s.logSize.recordDelete(first, end)
 		if end == last {

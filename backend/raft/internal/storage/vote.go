@@ -35,12 +35,12 @@ func (s *voteStore) SetUint64(key []byte, val uint64) error {
 		s.pendingTerm = val
 		return nil
 	}
-	return s.StableStore.SetUint64(key, val) //nolint:wrapcheck // passed through to Raft
+	return s.StableStore.SetUint64(key, val)
 }
 
 func (s *voteStore) Set(key, val []byte) error {
 	if string(key) != keyVoteCandidate {
-		return s.StableStore.Set(key, val) //nolint:wrapcheck // passed through to Raft
+		return s.StableStore.Set(key, val)
 	}
 	term := s.pendingTerm
 	s.pendingTerm = 0
@@ -48,7 +48,7 @@ func (s *voteStore) Set(key, val []byte) error {
 		return errors.New("cannot store a vote without its term")
 	}
 	if err := s.StableStore.Set(key, val); err != nil {
-		return err //nolint:wrapcheck // passed through to Raft
+		return err
 	}
-	return s.StableStore.SetUint64([]byte(keyVoteTerm), term) //nolint:wrapcheck // passed through to Raft
+	return s.StableStore.SetUint64([]byte(keyVoteTerm), term)
 }

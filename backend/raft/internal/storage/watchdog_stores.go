@@ -43,7 +43,7 @@ func (s *watchedLogStore) GetLog(index uint64, log *hraft.Log) error {
 	err := s.LogStore.GetLog(index, log)
 	if errors.Is(err, hraft.ErrLogNotFound) {
 		s.watchdog.end(slot)
-		return err //nolint:wrapcheck // Raft compares this error
+		return err
 	}
 	return s.watchdog.check(slot, opReadLog, err)
 }
@@ -117,7 +117,7 @@ func (s *watchedSnapshotStore) Open(id string) (*hraft.SnapshotMeta, io.ReadClos
 	meta, r, err := s.SnapshotStore.Open(id)
 	if errors.Is(err, fs.ErrNotExist) { // a newer snapshot has replaced it
 		s.watchdog.end(slot)
-		return nil, nil, err //nolint:wrapcheck // passed through to Raft
+		return nil, nil, err
 	}
 	if err := s.watchdog.check(slot, opOpenSnapshot, err); err != nil {
 		return nil, nil, err

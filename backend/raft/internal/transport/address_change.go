@@ -59,5 +59,5 @@ func (t *Transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddres
 		return err
 	}
 	defer t.awaitAddressChange(id)
-	return t.NetworkTransport.InstallSnapshot(id, target, args, resp, data) //nolint:wrapcheck // passed through to Raft
+	return t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 }

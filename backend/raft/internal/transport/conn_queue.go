@@ -15,7 +15,7 @@ type prefixedConn struct {
 
 func (c *prefixedConn) Read(p []byte) (int, error) {
 	if len(c.prefix) == 0 {
-		return c.Conn.Read(p) //nolint:wrapcheck // net.Conn errors are passed through
+		return c.Conn.Read(p)
 	}
 	n := copy(p, c.prefix)
 	c.prefix = c.prefix[n:]

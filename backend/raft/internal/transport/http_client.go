@@ -270,7 +270,7 @@ func readLimited(r io.Reader, size, limit int64) ([]byte, error) {
 	}
 	n, err := b.ReadFrom(io.LimitReader(r, limit+1))
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the caller wraps it
+		return nil, err
 	}
 	if n > limit {
 		return nil, fmt.Errorf("%w: the body has more than %d bytes", core.ErrInvalid, limit)

@@ -33,7 +33,7 @@ func (c *trackedConn) Write(p []byte) (int, error) {
 	if !c.state.CompareAndSwap(requestUnsent, requestSent) && c.state.Load() == requestAborted {
 		return 0, errAborted
 	}
-	return c.Conn.Write(p) //nolint:wrapcheck // net.Conn errors are passed through
+	return c.Conn.Write(p)
 }
 
 // A sendTracker determines whether one HTTP request may have been sent.

@@ -29,7 +29,7 @@ func WriteError(w http.ResponseWriter, e *ResponseError) {
 func WriteBytes(w http.ResponseWriter, b []byte) {
 	w.Header().Set("Content-Type", contentTypeBinary)
 	w.Header().Set("Content-Length", strconv.Itoa(len(b)))
-	_, _ = w.Write(b) //nolint:gosec // browsers do not render this content type; an error means that the client is gone
+	_, _ = w.Write(b)
 }
 
 // WriteJSON writes v as a JSON response.

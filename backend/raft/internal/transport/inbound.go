@@ -99,5 +99,5 @@ func (t *Transport) call(rpc hraft.RPC) hraft.RPCResponse {
 // Close stops the transport. Raft calls it at shutdown.
 func (t *Transport) Close() error {
 	t.closeOnce.Do(func() { close(t.closed) })
-	return t.NetworkTransport.Close() //nolint:wrapcheck // passed through to Raft
+	return t.NetworkTransport.Close()
 }

@@ -51,16 +51,16 @@ func (l resettableLog) GetLog(index uint64, log *hraft.Log) error {
 		*log = hraft.Log{Term: math.MaxUint64, Type: hraft.LogNoop}
 		return nil
 	}
-	return l.LogStore.GetLog(index, log) //nolint:wrapcheck // Raft compares this error
+	return l.LogStore.GetLog(index, log)
 }
 
 func (l resettableLog) StoreLogs(logs []*hraft.Log) error {
 	if len(logs) == 1 && logs[0].Index == 0 {
 		return nil
 	}
-	return l.LogStore.StoreLogs(logs) //nolint:wrapcheck // passed through to Raft
+	return l.LogStore.StoreLogs(logs)
 }
 
 func (l resettableLog) DeleteRange(first, last uint64) error {
-	return l.LogStore.DeleteRange(max(first, 1), last) //nolint:wrapcheck // passed through to Raft
+	return l.LogStore.DeleteRange(max(first, 1), last)
 }

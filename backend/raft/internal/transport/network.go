@@ -24,11 +24,11 @@ func keepAlive() net.KeepAliveConfig {
 // Listen opens a TCP listener whose connections use keepalive.
 func (TCP) Listen(addr string) (net.Listener, error) {
 	c := net.ListenConfig{KeepAliveConfig: keepAlive()}
-	return c.Listen(context.Background(), "tcp", addr) //nolint:forbidigo,wrapcheck // called only at startup; the error includes the address
+	return c.Listen(context.Background(), "tcp", addr) //nolint:forbidigo // called only at startup; the error includes the address
 }
 
 // Dial opens a TCP connection with keepalive. TCP_NODELAY is set, as it is by default in Go.
 func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	d := net.Dialer{KeepAliveConfig: keepAlive()}
-	return d.DialContext(ctx, "tcp", addr) //nolint:wrapcheck // the error includes the address
+	return d.DialContext(ctx, "tcp", addr)
 }

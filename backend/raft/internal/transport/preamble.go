@@ -24,7 +24,7 @@ func appendPreamble(b []byte, p preamble) ([]byte, error) {
 		if len(text) > 255 {
 			return nil, fmt.Errorf("a cluster ID or member ID is %d bytes long, but the limit is 255 bytes", len(text))
 		}
-		b = append(b, byte(len(text))) //nolint:gosec // checked above
+		b = append(b, byte(len(text)))
 		b = append(b, text...)
 	}
 	return b, nil

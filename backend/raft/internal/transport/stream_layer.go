@@ -211,14 +211,14 @@ func (c *streamConn) Read(p []byte) (int, error) {
 		default: // the channel is full, so disconnects are already pending
 		}
 	}
-	return n, err //nolint:wrapcheck // net.Conn errors are passed through
+	return n, err
 }
 
 func (c *streamConn) Close() error {
 	c.stream.mu.Lock()
 	delete(c.stream.conns, c)
 	c.stream.mu.Unlock()
-	return c.Conn.Close() //nolint:wrapcheck // net.Conn errors are passed through
+	return c.Conn.Close()
 }
 
 // memberAddr is a [net.Addr] in the format "id@host:port".

@@ -59,7 +59,7 @@ func (s Security) accept(raw net.Conn) (net.Conn, error) {
 	}
 	c := tls.Server(raw, s.server)
 	if err := c.Handshake(); err != nil { //nolint:noctx // bounded by the caller's deadline, and interrupted by closing the connection
-		return nil, err //nolint:wrapcheck // the caller inspects and wraps it
+		return nil, err
 	}
 	return &tlsConn{c, raw}, nil
 }
@@ -167,4 +167,4 @@ type tlsConn struct {
 	raw net.Conn
 }
 
-func (c *tlsConn) Close() error { return c.raw.Close() } //nolint:wrapcheck // net.Conn errors are passed through
+func (c *tlsConn) Close() error { return c.raw.Close() }

@@ -191,7 +191,7 @@ func (t *Transport) send(id hraft.ServerID, target hraft.ServerAddress, args *hr
 // ones from an earlier leader.
 func (t *Transport) sendMessage(id hraft.ServerID, target hraft.ServerAddress, message hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {
 	message.LeaderCommitIndex = min(message.LeaderCommitIndex, message.PrevLogEntry+uint64(len(message.Entries)))
-	return t.NetworkTransport.AppendEntries(id, target, &message, resp) //nolint:wrapcheck // passed through to Raft
+	return t.NetworkTransport.AppendEntries(id, target, &message, resp)
 }
 
 // unsent returns the entries that the follower has not accepted yet. A term has only one leader, so
