@@ -86,7 +86,7 @@ func TestEverySentenceOfTheContractIsEnforced(t *testing.T) {
 		t.Fatalf("found only %d sentences; the contract was not parsed correctly", len(sentences))
 	}
 	for _, s := range sentences {
-		_, untestable := Untestable()[s]
+		_, untestable := untestableSentences()[s]
 		switch {
 		case enforced[s] && untestable:
 			t.Errorf("a case enforces a sentence that is listed as untestable: %q", s)
@@ -94,7 +94,7 @@ func TestEverySentenceOfTheContractIsEnforced(t *testing.T) {
 			t.Errorf("no case enforces %q", s)
 		}
 	}
-	for s, reason := range Untestable() {
+	for s, reason := range untestableSentences() {
 		if !slices.Contains(sentences, s) {
 			t.Errorf("%q is listed as untestable but is not in the contract", s)
 		}

@@ -1,9 +1,9 @@
 package backendtest
 
-// Untestable returns the sentences of the [core.Store] contract that the suite cannot test. The
+// untestableSentences returns the sentences of the [core.Store] contract that the suite cannot test. The
 // map's keys are the sentences, and each value explains why that sentence is not tested. Every
 // other sentence of the contract is enforced by a [Case].
-func Untestable() map[string]string {
+func untestableSentences() map[string]string {
 	const (
 		prose    = "describes a purpose and adds no requirement"
 		caller   = "applies to the engine, not to the store"
