@@ -96,14 +96,6 @@ func (r Run) LogValue() slog.Value {
 	return slog.GroupValue(slog.String("job", r.Job), slog.Time("fire", r.Fire), slog.Int("attempt", r.Attempt), slog.Uint64("token", r.Token))
 }
 
-// OutputLogger is like [Run.Logger], but the returned logger also copies records at level Info or
-// higher to [Run.Output]. The copies can be read while the run is in progress. When the run ends,
-// they are stored with its outcome.
-func (r Run) OutputLogger() *slog.Logger {
-	shown := slog.NewTextHandler(r.Output(), nil)
-	return slog.New(slog.NewMultiHandler(r.Logger().Handler(), shown))
-}
-
 // Output returns a writer for the run's output. The last 16 KiB of output are stored with the run's
 // outcome, and [Options.OpenOutput] receives all of it. To read the output during the run, call
 // [Scheduler.Output]. The writer is safe for concurrent use and never returns an error.

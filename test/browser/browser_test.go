@@ -62,7 +62,7 @@ func startPod(t *testing.T, store core.Store) *core.Scheduler {
 		return err
 	})
 	s.Handle("long", func(ctx context.Context, run core.Run) error {
-		run.OutputLogger().InfoContext(ctx, "copied <b>half</b> of it")
+		slog.New(slog.NewTextHandler(run.Output(), nil)).InfoContext(ctx, "copied <b>half</b> of it")
 		select {
 		case <-ctx.Done():
 		case <-t.Context().Done():

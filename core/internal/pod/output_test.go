@@ -52,7 +52,7 @@ func TestOutputIsSeenWhileARunGoesOn(t *testing.T) {
 				fmt.Fprintf(run.Output(), "line %d\n", i)
 				time.Sleep(time.Second)
 			}
-			run.OutputLogger().InfoContext(ctx, "nearly there", slog.Int("left", 1))
+			slog.New(slog.NewTextHandler(run.Output(), nil)).InfoContext(ctx, "nearly there", slog.Int("left", 1))
 			time.Sleep(5 * time.Second)
 			return nil
 		})
