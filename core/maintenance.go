@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -67,13 +66,9 @@ type HoldPeriod struct {
 	To     time.Time `json:"to"`
 }
 
-// HeartbeatJob is the ID to give a job that pings a dead man's switch, so that it continues during a
-// [Hold].
-const HeartbeatJob = jobdef.HeartbeatID
-
 // IsMonitoring reports whether the job continues during a [Hold] that is not strict. These are the
 // job of package notify, the one-off jobs that pass its messages to a handler, and the job with the
-// ID [HeartbeatJob], unless they have a Group or EveryPod.
+// ID "belfry:heartbeat", unless they have a Group or EveryPod.
 func (j Job) IsMonitoring() bool { return j.internal().IsMonitoring() }
 
 // A Cordon stops the pods with a given name from starting runs. The other pods take over their

@@ -17,7 +17,7 @@ import (
 func startMonitoredFleet(t *testing.T) *teamFleet {
 	t.Helper()
 	f := startTeamFleet(t, nil)
-	for _, id := range []string{core.HeartbeatJob, "belfry:other", "tick"} {
+	for _, id := range []string{"belfry:heartbeat", "belfry:other", "tick"} {
 		f.check(f.Put(t.Context(), teamJob(id, core.Every(10*time.Second), "")))
 	}
 	return f
@@ -28,7 +28,7 @@ func (f *teamFleet) wantStarts(heartbeats, others int) {
 	f.t.Helper()
 	<-time.After(12 * time.Second)
 	n := countByJob(f.during(time.Minute))
-	if n[core.HeartbeatJob] != heartbeats || n["tick"] != others || n["belfry:other"] != others {
+	if n["belfry:heartbeat"] != heartbeats || n["tick"] != others || n["belfry:other"] != others {
 		f.t.Fatalf("the starts are %v, want %d heartbeats and %d of each other job", n, heartbeats, others)
 	}
 }
@@ -77,7 +77,7 @@ func TestHoldOfAnOlderVersionIsStrict(t *testing.T) {
 func TestScopedTokenCannotStoreMonitoringJobs(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startTeamFleet(t, nil)
-		heartbeat := teamJob(core.HeartbeatJob, core.Manual(), "")
+		heartbeat := teamJob("belfry:heartbeat", core.Manual(), "")
 		editor := core.WithActor(core.WithAccess(t.Context(), core.Access{{Role: core.RoleEditor}}), "ops")
 		f.check(f.Put(editor, heartbeat))
 		heartbeat.Timeout = time.Minute
@@ -92,7 +92,7 @@ func TestScopedTokenCannotStoreMonitoringJobs(t *testing.T) {
 				"put":    f.Put(ctx, heartbeat),
 				"create": f.Create(ctx, teamJob("belfry:notify:work:1", core.At(time.Now().Add(time.Hour)), "")),
 			}
-			_, errs["run with"] = f.RunWith(ctx, core.HeartbeatJob, core.JSON(1))
+			_, errs["run with"] = f.RunWith(ctx, "belfry:heartbeat", core.JSON(1))
 			_, errs["enqueue"] = f.Enqueue(ctx, core.Task{Handler: "belfry:notify:a"})
 			_, errs["debounce"] = f.Enqueue(ctx, core.Task{Handler: "belfry:notify:a", ID: "1", Debounce: time.Second})
 			for path, err := range errs {
@@ -132,8 +132,8 @@ func TestFinishingCoversTheRunsThatAreHeldBack(t *testing.T) {
 		strict, want bool
 	}{
 		{"ordinary", false, true},
-		{core.HeartbeatJob, false, false},
-		{core.HeartbeatJob, true, true},
+		{"belfry:heartbeat", false, false},
+		{"belfry:heartbeat", true, true},
 		{"belfry:notify:work:1", false, false},
 		{"belfry:notify:work:1", true, true},
 	} {

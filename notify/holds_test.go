@@ -161,7 +161,7 @@ func TestHoldPeriodsAreBounded(t *testing.T) {
 		period := core.HoldPeriod{From: now.Add(-time.Minute), To: now, Strict: i == maxHoldPeriods}
 		m.trackHolds(snapshotOf(&core.Survey{Now: now, PastHolds: []core.HoldPeriod{period}}))
 	}
-	for id, want := range map[string]time.Duration{"job": maxHoldPeriods * time.Minute, core.HeartbeatJob: time.Minute} {
+	for id, want := range map[string]time.Duration{"job": maxHoldPeriods * time.Minute, "belfry:heartbeat": time.Minute} {
 		x := snapshotOf(&core.Survey{Now: now})
 		m.trackHolds(x)
 		for late, problems := range map[time.Duration]int{0: 0, time.Second: 1} {

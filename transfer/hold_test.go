@@ -114,16 +114,16 @@ func TestHeartbeatJobRunsInOneBackendDuringAHold(t *testing.T) {
 		p := pair{newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()}
 		for _, s := range p {
 			must(t, s.Hold(t.Context(), core.Hold{Reason: "migration"}))
-			s.put(job(core.HeartbeatJob, core.Every(5*time.Second), ""))
+			s.put(job("belfry:heartbeat", core.Every(5*time.Second), ""))
 		}
 		<-time.After(30 * time.Second)
-		if len(p[0].ran(core.HeartbeatJob)) == 0 || len(p[1].ran(core.HeartbeatJob)) > 0 {
-			t.Fatalf("the old backend ran %v, and the standby %v", p[0].ran(core.HeartbeatJob), p[1].ran(core.HeartbeatJob))
+		if len(p[0].ran("belfry:heartbeat")) == 0 || len(p[1].ran("belfry:heartbeat")) > 0 {
+			t.Fatalf("the old backend ran %v, and the standby %v", p[0].ran("belfry:heartbeat"), p[1].ran("belfry:heartbeat"))
 		}
 		must(t, p[0].migrateTo(p[1]))
 		<-time.After(30 * time.Second)
-		last := p[0].ran(core.HeartbeatJob)
-		next := p[1].ran(core.HeartbeatJob)
+		last := p[0].ran("belfry:heartbeat")
+		next := p[1].ran("belfry:heartbeat")
 		if len(next) == 0 || !next[0].Fire.After(last[len(last)-1].Fire) {
 			t.Errorf("the old backend ran %v, and the new one %v", last, next)
 		}
@@ -133,18 +133,18 @@ func TestHeartbeatJobRunsInOneBackendDuringAHold(t *testing.T) {
 func TestRestoredHoldIsStrict(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		origin := newSite(t, core.Options{}).start()
-		origin.put(job(core.HeartbeatJob, core.Every(5*time.Second), ""))
+		origin.put(job("belfry:heartbeat", core.Every(5*time.Second), ""))
 		must(t, origin.Hold(t.Context(), core.Hold{Reason: "backup"}))
 		clone := newSite(t, core.Options{}).start()
 		_, err := clone.restore(origin.backup(), transfer.RestoreOptions{})
 		must(t, err)
 		<-time.After(30 * time.Second)
-		if runs := clone.ran(core.HeartbeatJob); len(runs) > 0 {
+		if runs := clone.ran("belfry:heartbeat"); len(runs) > 0 {
 			t.Fatalf("the copy ran %v", runs)
 		}
 		must(t, clone.Hold(t.Context(), core.Hold{Reason: "backup"}))
 		<-time.After(30 * time.Second)
-		if len(clone.ran(core.HeartbeatJob)) == 0 {
+		if len(clone.ran("belfry:heartbeat")) == 0 {
 			t.Error("the heartbeat job did not run after the hold was replaced")
 		}
 	})

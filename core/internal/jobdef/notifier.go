@@ -14,8 +14,8 @@ const (
 	// notifierID is the ID and the handler of the job that sends notifications.
 	notifierID = MonitoringPrefix + "notify"
 
-	// HeartbeatID is the ID of the job with which a user pings a dead man's switch.
-	HeartbeatID = MonitoringPrefix + "heartbeat"
+	// heartbeatID is the ID of the job with which a user pings a dead man's switch.
+	heartbeatID = MonitoringPrefix + "heartbeat"
 )
 
 // OfNotifier reports whether id belongs to the notifier's job or to one of its deliveries.
@@ -30,7 +30,7 @@ func (j *Job) IsMonitoring() bool {
 	case j.IsNotification():
 		return strings.HasPrefix(j.ID, notifierID+":"+j.HandlerName()+":") // as the notifier names it
 	}
-	return j.ID == HeartbeatID || !j.NeedsWorker()
+	return j.ID == heartbeatID || !j.NeedsWorker()
 }
 
 // NeedsWorker reports whether the job's runs count towards a pod's concurrency. The notifier and its
