@@ -127,12 +127,6 @@ func SimDayOff(j *Job, t time.Time) bool {
 	return off
 }
 
-// SimCame returns the time at which job j is due to run for the given fire time. The result is the
-// fire time plus the delay from [Job.Jitter].
-func SimCame(j Job, fire time.Time) time.Time {
-	return j.Due(fire)
-}
-
 // SimLowCaps lowers four limits so that the simulation can reach them:
 //   - The number of active runs.
 //   - The number of triggers waiting to be sent to downstream jobs.

@@ -76,7 +76,7 @@ func batchIndependent(e *env) error {
 		if want[i] != nil {
 			continue
 		}
-		if err := e.wantRecord(e.store, applied(ops[i], res)); err != nil {
+		if err := e.wantRecords(e.store, applied(ops[i], res)); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func batchMemory(e *env) error {
 	ops[0] = core.Op{}
 	want := record("a")
 	want.Version = a.Results[0].Version
-	if err := e.wantRecord(e.store, want); err != nil {
+	if err := e.wantRecords(e.store, want); err != nil {
 		return err
 	}
 	log, err := e.store.Log(e.ctx, core.LogQuery{Key: "a", Limit: 1})

@@ -82,7 +82,7 @@ func compareAndSet(e *env) error {
 	if _, err := e.wantRefused(e.store, update(v1, want), core.ErrConflict); err != nil {
 		return fmt.Errorf("update with the previous version: %w", err)
 	}
-	return e.wantRecord(e.store, v2)
+	return e.wantRecords(e.store, v2)
 }
 
 // newValues updates each field of a record separately and reads it back.
@@ -107,7 +107,7 @@ func newValues(e *env) error {
 		if r, err = e.mustApply(e.store, update(r, next)); err != nil {
 			return fmt.Errorf("change %d: %w", i, err)
 		}
-		if err := e.wantRecord(e.store, r); err != nil {
+		if err := e.wantRecords(e.store, r); err != nil {
 			return fmt.Errorf("change %d: %w", i, err)
 		}
 	}
@@ -230,7 +230,7 @@ func deleteRemoves(e *env) error {
 		}
 		return nil
 	}
-	if err := cmp.Or(checks("after the deletion"), e.wantRecord(e.store, core.Record{Key: "a"})); err != nil {
+	if err := cmp.Or(checks("after the deletion"), e.wantRecords(e.store, core.Record{Key: "a"})); err != nil {
 		return err
 	}
 	next := record("a")
@@ -238,7 +238,7 @@ func deleteRemoves(e *env) error {
 	if r, err = e.mustApply(e.store, create(next)); err != nil {
 		return err
 	}
-	return cmp.Or(checks("after the re-creation"), e.wantRecord(e.store, r))
+	return cmp.Or(checks("after the re-creation"), e.wantRecords(e.store, r))
 }
 
 // anotherServer sends an operation whose Server field names a different server.
@@ -265,10 +265,10 @@ func anotherServer(e *env) error {
 		return fmt.Errorf("with another server's name in one of two operations: %v", results)
 	}
 	if errors.Is(results[0].Err, core.ErrMoved) {
-		return e.wantRecord(e.store, r)
+		return e.wantRecords(e.store, r)
 	}
 	if results[0].Err != nil {
 		return fmt.Errorf("with another server's name: %w", results[0].Err)
 	}
-	return e.wantRecord(e.store, applied(op, results[0]))
+	return e.wantRecords(e.store, applied(op, results[0]))
 }

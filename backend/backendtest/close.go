@@ -95,7 +95,7 @@ func closeOne(e *env) error {
 		return fmt.Errorf("after another connection was closed: %w", err)
 	}
 	return cmp.Or(
-		e.wantRecord(other, r),
+		e.wantRecords(other, r),
 		e.eventually(maxStaleness, func() error { return e.wantListed(other, s) }),
 	)
 }

@@ -95,7 +95,7 @@ func contextEnded(e *env) error {
 	if _, there, err := e.findSession(e.store, "another"); err != nil || there {
 		return fmt.Errorf("sessions after calls with a done context: session was opened: %t, error %v", there, err)
 	}
-	return cmp.Or(e.wantRecord(e.store, core.Record{Key: "a"}), e.wantListed(e.store, s))
+	return cmp.Or(e.wantRecords(e.store, core.Record{Key: "a"}), e.wantListed(e.store, s))
 }
 
 // checkReturnsPromptly checks that a call returns promptly with its context's error.

@@ -225,7 +225,7 @@ func microseconds(e *env) error {
 		finer.From, finer.To = due, due.Add(time.Microsecond)
 		want := []core.Record{stored}
 		err = cmp.Or(
-			e.wantRecord(e.store, stored),
+			e.wantRecords(e.store, stored),
 			e.wantDueOf(e.store, exact, want),
 			e.wantDueOf(e.store, finer, want),
 			e.wantLog(e.store, core.LogQuery{Key: r.Key}, []core.Entry{{Key: r.Key, Time: truncateMicros(due), Data: []byte("x")}}),

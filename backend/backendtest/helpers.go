@@ -192,13 +192,8 @@ func (e *env) getAll(s core.Store, keys ...string) ([]core.Record, error) {
 	return recs, nil
 }
 
-// wantRecord checks that the stored record equals want. If want.Version is 0, the record must not
-// exist.
-func (e *env) wantRecord(s core.Store, want core.Record) error {
-	return e.wantRecords(s, want)
-}
-
-// wantRecords is like wantRecord for several records, which it reads in one request.
+// wantRecords reads the keys of want in one request and compares the results with want. A wanted
+// record with version 0 must not exist.
 func (e *env) wantRecords(s core.Store, want ...core.Record) error {
 	got, err := e.getAll(s, keys(want)...)
 	if err != nil {

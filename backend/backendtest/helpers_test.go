@@ -50,13 +50,13 @@ func TestLostResponsesAreResolved(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := e.wantRecord(s, made); err != nil {
+			if err := e.wantRecords(s, made); err != nil {
 				t.Error(err)
 			}
 			if _, err := e.mustApply(s, remove(made)); err != nil {
 				t.Error(err)
 			}
-			if err := e.wantRecord(s, core.Record{Key: "k"}); err != nil {
+			if err := e.wantRecords(s, core.Record{Key: "k"}); err != nil {
 				t.Error(err)
 			}
 		})

@@ -46,7 +46,7 @@ func sizes(e *env) error {
 	if err != nil {
 		return err
 	}
-	if err := e.wantRecord(e.store, stored); err != nil {
+	if err := e.wantRecords(e.store, stored); err != nil {
 		return err
 	}
 	for field, change := range map[string]func(*core.Record){
@@ -63,7 +63,7 @@ func sizes(e *env) error {
 			return fmt.Errorf("a %s that is too large: %w", field, err)
 		}
 	}
-	return e.wantRecord(e.store, stored)
+	return e.wantRecords(e.store, stored)
 }
 
 // largePages reads more than 4 MiB through each of List, Due and Log.

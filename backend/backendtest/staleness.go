@@ -48,7 +48,7 @@ func (e *env) writeChange(s core.Store, old core.Record, n int) (core.Record, co
 // checkVisible checks that Get, Due, List and Log all return the given record or entry.
 func (e *env) checkVisible(s core.Store, r core.Record, en core.Entry) error {
 	return cmp.Or(
-		e.wantRecord(s, r),
+		e.wantRecords(s, r),
 		e.wantDue(s, r.Stripe, []core.Record{r}),
 		e.wantList(s, core.ListQuery{Prefix: "a", Limit: 5, Spec: true}, []core.Record{r}),
 		e.wantLog(s, core.LogQuery{Key: r.Key, Limit: 1}, []core.Entry{en}),

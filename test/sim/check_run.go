@@ -230,7 +230,7 @@ func (s *transition) checkOverlaps() {
 		}
 		for _, ms := range s.plan.fires(&s.oldJob, o.Fire, through) {
 			f := time.UnixMilli(ms).UTC()
-			came := core.SimCame(s.oldJob, f)
+			came := s.oldJob.Due(f)
 			if came.After(s.at.Add(tol)) {
 				s.fail("overlap", "%v is skipped as an overlap before it came", f)
 			}
