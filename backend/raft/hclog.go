@@ -2,8 +2,6 @@ package raft
 
 import (
 	"fmt"
-	"io"
-	"log"
 	"log/slog"
 	"slices"
 
@@ -12,9 +10,13 @@ import (
 
 // hclogger forwards the log of hashicorp/raft to slog at a lower level. This package logs the
 // events that matter to operators itself, once and with the member's ID.
-type hclogger struct{ log *slog.Logger }
+type hclogger struct {
+	hclog.Logger // supplies the methods that hashicorp/raft never calls
 
-var _ hclog.Logger = hclogger{}
+	log *slog.Logger
+}
+
+func newHclogger(log *slog.Logger) hclog.Logger { return hclogger{hclog.NewNullLogger(), log} }
 
 // noisyMessages are logged by hashicorp/raft on every attempt to contact an unreachable member,
 // after a leadership transfer, or when this member closes its connections. They are lowered to debug
@@ -60,34 +62,4 @@ func (h hclogger) Warn(msg string, args ...any) { h.Log(hclog.Warn, msg, args...
 
 func (h hclogger) Error(msg string, args ...any) { h.Log(hclog.Error, msg, args...) }
 
-func (hclogger) IsTrace() bool { return false }
-
-func (hclogger) IsDebug() bool { return false }
-
-func (hclogger) IsInfo() bool { return true }
-
-func (hclogger) IsWarn() bool { return true }
-
-func (hclogger) IsError() bool { return true }
-
-func (hclogger) ImpliedArgs() []any { return nil }
-
-func (h hclogger) With(args ...any) hclog.Logger { return hclogger{h.log.With(args...)} }
-
-func (hclogger) Name() string { return "raft" }
-
-func (h hclogger) Named(string) hclog.Logger { return h }
-
-func (h hclogger) ResetNamed(string) hclog.Logger { return h }
-
-func (hclogger) SetLevel(hclog.Level) {}
-
-func (hclogger) GetLevel() hclog.Level { return hclog.Info }
-
-func (h hclogger) StandardLogger(*hclog.StandardLoggerOptions) *log.Logger {
-	return slog.NewLogLogger(h.log.Handler(), slog.LevelDebug)
-}
-
-func (h hclogger) StandardWriter(*hclog.StandardLoggerOptions) io.Writer {
-	return h.StandardLogger(nil).Writer()
-}
+func (h hclogger) With(args ...any) hclog.Logger { return newHclogger(h.log.With(args...)) }

@@ -166,7 +166,7 @@ func withPort(addr string, opened net.Addr) string {
 // voter of a new cluster.
 func (n *node) start(bootstrap bool) error { //nolint:revive // the result of discoverCluster
 	trans := hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{
-		Stream: redirectingStream{n.stream, &n.moved}, MaxPool: transportPool, Timeout: n.settings.Timeout, Logger: hclogger{n.log},
+		Stream: redirectingStream{n.stream, &n.moved}, MaxPool: transportPool, Timeout: n.settings.Timeout, Logger: newHclogger(n.log),
 	})
 	wrapped := transport.New(trans, n.logStore(), transport.Member{
 		IsLeaderOf: n.replicatesTo, IsCandidate: n.isCandidate,
@@ -208,7 +208,7 @@ func (n *node) config() *hraft.Config {
 	c.ShutdownOnRemove = false // a member that was removed as dead must be able to rejoin
 	c.NoLegacyTelemetry = true
 	c.SnapshotThreshold = 1 << 40 // snapshots are triggered by size instead; see internal/storage/compaction.go
-	c.Logger = hclogger{n.log}
+	c.Logger = newHclogger(n.log)
 	return c
 }
 
