@@ -8,7 +8,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
@@ -98,7 +97,7 @@ func (s *Store) readEpoch(ctx context.Context) (*mvccpb.KeyValue, *pb.ResponseHe
 
 // writeEpoch writes e if the epoch key has not changed since it was read as was. If was is nil, the
 // key must not exist.
-func (s *Store) writeEpoch(ctx context.Context, e epoch, was *mvccpb.KeyValue) (resp *pb.TxnResponse, err error) {
+func (s *Store) writeEpoch(ctx context.Context, e epoch, was *mvccpb.KeyValue) (*pb.TxnResponse, error) {
 	text, err := e.text()
 	if err != nil {
 		return nil, err
@@ -109,9 +108,5 @@ func (s *Store) writeEpoch(ctx context.Context, e epoch, was *mvccpb.KeyValue) (
 			putOp(s.keys.epoch(), []byte(text)), putOp(s.keys.format(), []byte(strconv.Itoa(format))),
 		},
 	}
-	err = s.change(ctx, func(ctx context.Context, c *clientv3.Client) (err error) {
-		resp, err = sendTxn(ctx, c, req)
-		return err
-	})
-	return resp, err
+	return s.writeTxn(ctx, req)
 }

@@ -7,7 +7,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/backend/internal/table"
@@ -124,10 +123,7 @@ func (s *Store) commit(ctx context.Context, g *guard, p *part) (resp *pb.TxnResp
 	if !p.onlyDeletes {
 		req.Success = append(req.Success, putOp(s.markName(), nil))
 	}
-	err = s.change(ctx, func(ctx context.Context, c *clientv3.Client) (err error) {
-		resp, err = sendTxn(ctx, c, req)
-		return err
-	})
+	resp, err = s.writeTxn(ctx, req)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,7 +9,6 @@ import (
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
@@ -16,10 +16,7 @@ import (
 
 // Log implements [core.Store].
 func (s *Store) Log(ctx context.Context, q core.LogQuery) ([]core.Entry, error) {
-	err := table.CheckLimit(q.Limit)
-	if err == nil {
-		err = ctx.Err()
-	}
+	err := cmp.Or(table.CheckLimit(q.Limit), ctx.Err())
 	var entries []core.Entry
 	switch {
 	case err != nil:
@@ -173,10 +170,6 @@ func (s *Store) trimNow(ctx context.Context, g *guard) error {
 		return nil
 	}
 	from := nextKey(string(kvs[len(kvs)-1].GetKey()))
-	return s.change(ctx, func(ctx context.Context, c *clientv3.Client) error {
-		_, err := sendTxn(ctx, c, &pb.TxnRequest{
-			Compare: s.compares(g), Success: []*pb.RequestOp{deleteRangeOp(from, prefixEnd(prefix))},
-		})
-		return err
-	})
+	_, err = s.writeTxn(ctx, &pb.TxnRequest{Compare: s.compares(g), Success: []*pb.RequestOp{deleteRangeOp(from, prefixEnd(prefix))}})
+	return err
 }

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,10 +17,7 @@ import (
 // List implements [core.Store]. If a record is corrupt, List returns an error that includes its
 // key.
 func (s *Store) List(ctx context.Context, q core.ListQuery) ([]core.Record, error) {
-	err := table.CheckLimit(q.Limit)
-	if err == nil {
-		err = ctx.Err()
-	}
+	err := cmp.Or(table.CheckLimit(q.Limit), ctx.Err())
 	var page []core.Record
 	if err == nil {
 		page, err = s.list(ctx, q)

@@ -138,11 +138,7 @@ func revision(heartbeat uint64) int64 { return int64(heartbeat) }
 // sessionTxn sends a write transaction for a session at most once.
 func (s *Store) sessionTxn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
 	asked := s.tracker.snapshot()
-	var resp *pb.TxnResponse
-	err := s.change(ctx, func(ctx context.Context, c *clientv3.Client) (err error) {
-		resp, err = sendTxn(ctx, c, req)
-		return err
-	})
+	resp, err := s.writeTxn(ctx, req)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,12 +26,14 @@ func (s *Store) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error)
 	if err != nil {
 		return nil, fmt.Errorf("get: %w", err)
 	}
+	found := make([]core.Record, len(recs))
 	for i := range recs {
 		if recs[i].err != nil {
 			return nil, fmt.Errorf("get: %w", recs[i].err)
 		}
+		found[i] = recs[i].Record
 	}
-	return records(recs), nil
+	return found, nil
 }
 
 // A fetched is a record together with the error from decoding it, if any.
@@ -38,17 +41,6 @@ type fetched struct {
 	core.Record
 
 	err error
-}
-
-// records returns the records that were decoded successfully.
-func records(all []fetched) []core.Record {
-	recs := make([]core.Record, 0, len(all))
-	for i := range all {
-		if all[i].err == nil {
-			recs = append(recs, all[i].Record)
-		}
-	}
-	return recs
 }
 
 // fetchesAtOnce is the maximum number of concurrent transactions for one Get.
@@ -78,10 +70,8 @@ func (s *Store) fetch(ctx context.Context, q core.GetQuery, revision int64) ([]f
 		})
 	}
 	wg.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return nil, err
-		}
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
 	}
 	return recs, nil
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -48,8 +47,6 @@ func (s *Store) rewriteIncidents(ctx context.Context, entries []core.Entry) erro
 			})
 		}
 	}
-	return s.change(ctx, func(ctx context.Context, c *clientv3.Client) error {
-		_, err := sendTxn(ctx, c, &pb.TxnRequest{Success: fold(slices.Collect(maps.Values(writes)))})
-		return err
-	})
+	_, err = s.writeTxn(ctx, &pb.TxnRequest{Success: fold(slices.Collect(maps.Values(writes)))})
+	return err
 }

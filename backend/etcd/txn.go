@@ -113,3 +113,12 @@ func unfold(answers []*pb.ResponseOp, n int) []*pb.ResponseOp {
 	}
 	return all
 }
+
+// writeTxn sends a transaction that changes the store.
+func (s *Store) writeTxn(ctx context.Context, req *pb.TxnRequest) (resp *pb.TxnResponse, err error) {
+	err = s.change(ctx, func(ctx context.Context, c *clientv3.Client) (err error) {
+		resp, err = sendTxn(ctx, c, req)
+		return err
+	})
+	return resp, err
+}
