@@ -48,13 +48,8 @@ func (n *node) callLeader(ctx context.Context, call func(ctx context.Context, ad
 }
 
 func (n *node) candidates() []string {
-	hosts := []string{n.addr}
-	for _, h := range n.knownHosts() {
-		if h != n.addr {
-			hosts = append(hosts, h)
-		}
-	}
-	return hosts
+	others := slices.DeleteFunc(n.knownHosts(), func(host string) bool { return host == n.addr })
+	return append([]string{n.addr}, others...)
 }
 
 // postToLeader sends an administrative request to the leader. The request may be sent twice, which

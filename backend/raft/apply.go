@@ -203,15 +203,13 @@ const retryInterval = 50 * time.Millisecond
 
 // awaitLeader waits until the leadership changes from l, or for retryInterval at most.
 func (n *node) awaitLeader(ctx context.Context, l *leadership) error {
-	timer := time.NewTimer(retryInterval)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-n.ctx.Done():
 		return core.ErrClosed
 	case <-l.changed:
-	case <-timer.C:
+	case <-time.After(retryInterval):
 	}
 	return nil
 }

@@ -97,11 +97,10 @@ func validAdopt(body []byte) error {
 func (n *node) serveChange(k codec.Kind, valid func([]byte) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := transport.ReadBody(w, r, maxRequestBytes)
-		if err != nil {
-			transport.WriteError(w, &transport.ResponseError{Status: http.StatusBadRequest, Code: codeInvalid, Message: err.Error()})
-			return
+		if err == nil {
+			err = valid(body)
 		}
-		if err := valid(body); err != nil {
+		if err != nil {
 			transport.WriteError(w, &transport.ResponseError{Status: http.StatusBadRequest, Code: codeInvalid, Message: err.Error()})
 			return
 		}

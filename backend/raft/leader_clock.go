@@ -52,9 +52,7 @@ func (c *leaderClock) advance(at time.Time, wall int64) int64 {
 		c.remainder = step % time.Microsecond
 		c.readAt = at
 	}
-	if wall > c.now {
-		c.now = wall
-	}
+	c.now = max(c.now, wall)
 	return c.now
 }
 

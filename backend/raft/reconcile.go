@@ -197,7 +197,7 @@ func (n *node) recordPing(s hraft.Server, p ping, ok bool, begin time.Time) { //
 		entry.stableSince = now
 	}
 	entry.reachable, entry.lastContact, entry.ping = true, now, p
-	entry.skew = p.Wall.Sub(begin.Add(now.Sub(begin) / 2))
+	entry.skew = skewOf(p.Wall, begin, now)
 	entry.replication.observe(n.transport.MatchIndex(s.ID, n.raft.CurrentTerm()), n.raft.LastIndex(), now)
 }
 
