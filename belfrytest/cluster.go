@@ -1,6 +1,7 @@
 package belfrytest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -97,9 +98,7 @@ func (c *Cluster) Put(jobs ...core.Job) {
 // other fields are optional.
 func (c *Cluster) Once(job core.Job) core.Outcome {
 	c.t.Helper()
-	if job.Handler == "" {
-		job.Handler = job.ID
-	}
+	job.Handler = cmp.Or(job.Handler, job.ID)
 	c.onceCalls++
 	job.ID = fmt.Sprintf("once/%d", c.onceCalls)
 	job.Schedule = core.At(time.Now().Add(time.Second))

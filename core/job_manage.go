@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -330,9 +331,7 @@ func (s *Scheduler) EndBackfills(ctx context.Context, id string) ([]Fill, error)
 // If [Job.EveryPod] is set, the job has a separate run on each pod. [JobStatus.Pending] lists those
 // runs. Call Cancel once for each run.
 func (s *Scheduler) Cancel(ctx context.Context, t Trigger, reason string) error {
-	if reason == "" {
-		reason = "cancelled"
-	}
+	reason = cmp.Or(reason, "cancelled")
 	if len(reason) > validate.MaxReason {
 		return fmt.Errorf("cancel %s: %w", t, &FieldError{
 			Field:   "reason",

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,22 +83,14 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Name == "" {
 		o.Name, _ = os.Hostname()
 	}
-	if o.Name == "" {
-		o.Name = "pod"
-	}
-	if o.Concurrency == 0 {
-		o.Concurrency = 256
-	}
+	o.Name = cmp.Or(o.Name, "pod")
+	o.Concurrency = cmp.Or(o.Concurrency, 256)
 	if len(o.Queues) == 0 {
 		o.Queues = []string{DefaultQueue}
 	}
 	o.Queues = slices.Compact(slices.Sorted(slices.Values(o.Queues)))
-	if o.SessionTTL == 0 {
-		o.SessionTTL = 10 * time.Second
-	}
-	if o.Drain == 0 {
-		o.Drain = shutdown.DefaultDrain
-	}
+	o.SessionTTL = cmp.Or(o.SessionTTL, 10*time.Second)
+	o.Drain = cmp.Or(o.Drain, shutdown.DefaultDrain)
 	if o.Logger == nil && o.OnEvent == nil {
 		o.Logger = slog.Default()
 	}

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"io"
 	"log/slog"
 	"time"
@@ -84,10 +85,7 @@ func (r Run) IdempotencyKey() string {
 // Logger returns a logger that adds the attributes "job", "fire", "attempt" and "token" to each
 // record and writes to the pod's log.
 func (r Run) Logger() *slog.Logger {
-	l := r.log
-	if l == nil {
-		l = slog.Default()
-	}
+	l := cmp.Or(r.log, slog.Default())
 	return l.With(slog.String("job", r.Job), slog.Time("fire", r.Fire), slog.Int("attempt", r.Attempt), slog.Uint64("token", r.Token))
 }
 

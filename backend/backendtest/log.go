@@ -39,9 +39,7 @@ func logCases() []Case {
 
 // wantLog checks that the result of q equals want. A Limit of 0 defaults to 100.
 func (e *env) wantLog(s core.Store, q core.LogQuery, want []core.Entry) error {
-	if q.Limit == 0 {
-		q.Limit = 100
-	}
+	q.Limit = cmp.Or(q.Limit, 100)
 	got, err := s.Log(e.ctx, q)
 	if err != nil {
 		return fmt.Errorf("log: %w", err)

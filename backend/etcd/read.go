@@ -210,10 +210,7 @@ const (
 // items returns the estimated number of records that fit in the given number of bytes. The result
 // is at least 1.
 func (p *sizeEstimate) items(bytes int) int {
-	size := p.bytes.Load()
-	if size == 0 {
-		size = initialItemSize
-	}
+	size := cmp.Or(p.bytes.Load(), initialItemSize)
 	return max(1, bytes/int(size))
 }
 
@@ -227,9 +224,6 @@ func (p *sizeEstimate) record(items, bytes int) {
 	if items == 0 {
 		return
 	}
-	was := p.bytes.Load()
-	if was == 0 {
-		was = initialItemSize
-	}
+	was := cmp.Or(p.bytes.Load(), initialItemSize)
 	p.bytes.Store(max(int64(bytes/items), was/2, minItemSize)) //nolint:mnd // half of the previous estimate
 }

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -59,18 +60,10 @@ func (s *Settings) complete() error {
 }
 
 func (s *Settings) setDefaults() {
-	if s.Prefix == "" {
-		s.Prefix = "belfry"
-	}
-	if s.Timeout == 0 {
-		s.Timeout = 2 * time.Second
-	}
-	if s.MaxTxnOps == 0 {
-		s.MaxTxnOps = 128
-	}
-	if s.MaxRequest == 0 {
-		s.MaxRequest = 3 << 19
-	}
+	s.Prefix = cmp.Or(s.Prefix, "belfry")
+	s.Timeout = cmp.Or(s.Timeout, 2*time.Second)
+	s.MaxTxnOps = cmp.Or(s.MaxTxnOps, 128)
+	s.MaxRequest = cmp.Or(s.MaxRequest, 3<<19)
 }
 
 func outOfRange(field string, got, from, to any) error {

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -45,9 +46,7 @@ func (s *Settings) defaultTimeouts() error {
 		{"election", &s.Election, 500 * time.Millisecond, 100 * time.Millisecond, 10 * time.Second},
 		{"timeout", &s.Timeout, 3 * time.Second, 100 * time.Millisecond, time.Minute},
 	} {
-		if *t.value == 0 {
-			*t.value = t.fallback
-		}
+		*t.value = cmp.Or(*t.value, t.fallback)
 		if *t.value < t.lowest || *t.value > t.highest {
 			return &core.FieldError{Field: t.name, Problem: fmt.Sprintf("%v is out of range", *t.value), Remedy: fmt.Sprintf("use a value from %v to %v", t.lowest, t.highest)}
 		}

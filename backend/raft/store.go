@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,9 +81,7 @@ func New(ctx context.Context, settings Settings) (*Store, error) {
 	if err := settings.applyDefaults(); err != nil {
 		return nil, fmt.Errorf("open raft: %w", err)
 	}
-	if settings.Logger == nil {
-		settings.Logger = slog.Default()
-	}
+	settings.Logger = cmp.Or(settings.Logger, slog.Default())
 	if settings.network == nil {
 		settings.network = transport.TCP{}
 	}

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -53,9 +54,7 @@ func (c *Confirm) complete() error {
 		c.Within = 0
 		return nil
 	}
-	if c.Within == 0 {
-		c.Within = time.Second
-	}
+	c.Within = cmp.Or(c.Within, time.Second)
 	if c.Replicas < 0 || c.Replicas > 100 || c.Within < 10*time.Millisecond || c.Within > 10*time.Second {
 		return &core.FieldError{
 			Field: "confirm", Problem: fmt.Sprintf("the replica count (%d) or the timeout (%v) is out of range", c.Replicas, c.Within),

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -64,9 +65,7 @@ func (s *Settings) clientOptions() *goredis.Options {
 	o.DisableIdentity = true
 	o.Protocol = 2
 	o.DialerRetries = 1 // the engine does its own retries
-	if o.DialTimeout == 0 {
-		o.DialTimeout = 2 * time.Second
-	}
+	o.DialTimeout = cmp.Or(o.DialTimeout, 2*time.Second)
 	if o.ReadTimeout <= 0 {
 		o.ReadTimeout = s.Timeout
 	}
@@ -74,9 +73,7 @@ func (s *Settings) clientOptions() *goredis.Options {
 		o.WriteTimeout = s.Timeout
 	}
 	o.ReadTimeout += s.Confirm.Within + ackTimeout
-	if o.PipelinePoolSize == 0 {
-		o.PipelinePoolSize = -1 // without this, there could be twice as many connections as pool_size
-	}
+	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, -1) // without this, there could be twice as many connections as pool_size
 	if s.Sentinel != nil {
 		o.Addr, o.Dialer = "the primary "+s.Sentinel.Master, s.Sentinel.dialer(&o)
 	}

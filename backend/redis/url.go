@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -213,12 +214,8 @@ func (s *Settings) complete() error {
 	if len(s.Cluster) > 0 && s.Server.DB != 0 {
 		return &core.FieldError{Field: "db", Problem: fmt.Sprintf("Redis Cluster does not support database %d", s.Server.DB), Remedy: "remove the database number (to keep belfry installations apart, use the \"prefix\" parameter)"}
 	}
-	if s.Prefix == "" {
-		s.Prefix = "belfry"
-	}
-	if s.Timeout == 0 {
-		s.Timeout = 3 * time.Second
-	}
+	s.Prefix = cmp.Or(s.Prefix, "belfry")
+	s.Timeout = cmp.Or(s.Timeout, 3*time.Second)
 	if !validTimeout(s.Timeout) {
 		return fmt.Errorf("%w: timeout %v is out of range; use a value from 100ms to 1m", core.ErrInvalid, s.Timeout)
 	}

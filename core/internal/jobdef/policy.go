@@ -1,6 +1,7 @@
 package jobdef
 
 import (
+	"cmp"
 	"encoding/json"
 	"time"
 
@@ -83,10 +84,7 @@ func (m *Misfire) RunLimit() int {
 	case MisfireSkip:
 		return 0
 	case MisfireAll:
-		if m.Limit == 0 {
-			return 100
-		}
-		return m.Limit
+		return cmp.Or(m.Limit, 100)
 	case MisfireOnce: // the default
 	}
 	return 1
