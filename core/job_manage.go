@@ -157,12 +157,8 @@ func (s *Scheduler) Delete(ctx context.Context, id string) error {
 // Pause returns [ErrNotFound] if the job does not exist. It returns [ErrInvalid] for a task that has
 // started and not finished, because the pause would not stop that task.
 func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Time) error {
-	if len(reason) > validate.MaxReason {
-		return fmt.Errorf("pause job %q: %w", id, &FieldError{
-			Field:   "reason",
-			Problem: fmt.Sprintf("the text has %d bytes", len(reason)),
-			Remedy:  fmt.Sprintf("use at most %d", validate.MaxReason),
-		})
+	if err := checkReason(reason); err != nil {
+		return fmt.Errorf("pause job %q: %w", id, err)
 	}
 	if !until.IsZero() && !until.After(s.clock.Now().Store.Time()) {
 		return fmt.Errorf("pause job %q: %w", id, &FieldError{
@@ -179,6 +175,17 @@ func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Tim
 		return s.pauseTask(ctx, id, event)
 	}
 	return s.request(ctx, newRequest("pause", id, event))
+}
+
+func checkReason(reason string) error {
+	if len(reason) <= validate.MaxReason {
+		return nil
+	}
+	return &FieldError{
+		Field:   "reason",
+		Problem: fmt.Sprintf("the text has %d bytes", len(reason)),
+		Remedy:  fmt.Sprintf("use at most %d", validate.MaxReason),
+	}
 }
 
 // Resume ends a job's pause. The schedule continues with the first fire time after the current
@@ -204,14 +211,7 @@ func (s *Scheduler) Resume(ctx context.Context, id string) error {
 // Skip returns [ErrNotFound] if the job does not exist. It returns [ErrInvalid] if the job is
 // paused or has no fire time to skip.
 func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time) (Outcome, error) {
-	if len(reason) > validate.MaxReason {
-		return Outcome{}, fmt.Errorf("skip job %q: %w", id, &FieldError{
-			Field:   "reason",
-			Problem: fmt.Sprintf("the text has %d bytes", len(reason)),
-			Remedy:  fmt.Sprintf("use at most %d", validate.MaxReason),
-		})
-	}
-	if err := validate.StorableTime("until", until); err != nil {
+	if err := cmp.Or(checkReason(reason), validate.StorableTime("until", until)); err != nil {
 		return Outcome{}, fmt.Errorf("skip job %q: %w", id, err)
 	}
 	req := newRequest("skip", id, step.Event{Type: step.EventSkip, Reason: reason, Until: clock.FromTime(until)})
@@ -332,12 +332,8 @@ func (s *Scheduler) EndBackfills(ctx context.Context, id string) ([]Fill, error)
 // runs. Call Cancel once for each run.
 func (s *Scheduler) Cancel(ctx context.Context, t Trigger, reason string) error {
 	reason = cmp.Or(reason, "cancelled")
-	if len(reason) > validate.MaxReason {
-		return fmt.Errorf("cancel %s: %w", t, &FieldError{
-			Field:   "reason",
-			Problem: fmt.Sprintf("the text has %d bytes", len(reason)),
-			Remedy:  fmt.Sprintf("use at most %d", validate.MaxReason),
-		})
+	if err := checkReason(reason); err != nil {
+		return fmt.Errorf("cancel %s: %w", t, err)
 	}
 	return s.request(ctx, newRequest("cancel", t.Job, step.Event{Type: step.EventCancel, Fire: clock.FromTime(t.Fire), Reason: reason}))
 }

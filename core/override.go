@@ -122,9 +122,7 @@ func (o *Override) validate() error {
 		jobdef.Rate(o.Rate).Validate(&c, "rate")
 	}
 	c.Add(validate.StorableTime("until", o.Until))
-	if len(o.Reason) > validate.MaxReason {
-		c.Field("reason", fmt.Sprintf("the text has %d bytes", len(o.Reason)), fmt.Sprintf("use at most %d", validate.MaxReason))
-	}
+	c.Add(checkReason(o.Reason))
 	return errors.Join(c...)
 }
 
