@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 )
 
 const (
@@ -75,11 +76,8 @@ func (r *repeats) seriesOf(event *Event) *series {
 		key.name = otherHandlers
 	}
 
-	if r.series == nil {
-		r.series = map[seriesKey]*series{}
-	}
 	if r.series[key] == nil {
-		r.series[key] = &series{}
+		r.series = lazymap.Set(r.series, key, &series{})
 	}
 	return r.series[key]
 }

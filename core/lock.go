@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -156,10 +157,7 @@ func (l *Lock) update(ctx context.Context, change func(*records.Lock, *Record, *
 func (s *Scheduler) trackLock(claim string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.locks == nil {
-		s.locks = map[string]bool{}
-	}
-	s.locks[claim] = true
+	s.locks = lazymap.Set(s.locks, claim, true)
 }
 
 // untrackLock removes a claim ID recorded by trackLock.

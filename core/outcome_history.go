@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
@@ -216,9 +217,6 @@ func (p *incidentPage) read(ctx context.Context, key string) error {
 			whole[at] = publicOutcome(o)
 		}
 	}
-	if p.full == nil {
-		p.full = map[string]map[incidentRef]Outcome{}
-	}
-	p.full[key] = whole
+	p.full = lazymap.Set(p.full, key, whole)
 	return nil
 }

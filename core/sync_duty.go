@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/duty"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/records"
 )
 
@@ -56,10 +57,7 @@ func (sets *jobSets) hashes() map[string]string {
 	var hashes map[string]string
 	for _, set := range sets.list() {
 		if d := set.declared.Load(); d != nil {
-			if hashes == nil {
-				hashes = map[string]string{}
-			}
-			hashes[set.id] = d.hash
+			hashes = lazymap.Set(hashes, set.id, d.hash)
 		}
 	}
 	return hashes

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 )
 
 // A debounceQueue lets a client send one debounced call for a task at a time. Of the calls that
@@ -49,14 +51,11 @@ func (q *debounceQueue) do(ctx context.Context, key debounceKey, send func() (En
 func (q *debounceQueue) join(key debounceKey) *debouncedCall {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.calls == nil {
-		q.calls = map[debounceKey][]*debouncedCall{}
-	}
 	call := &debouncedCall{wake: make(chan *Enqueued, 1)}
 	if len(q.calls[key]) == 0 {
 		call.wake <- nil
 	}
-	q.calls[key] = append(q.calls[key], call)
+	q.calls = lazymap.Set(q.calls, key, append(q.calls[key], call))
 	return call
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/internal/base/requestkey"
@@ -94,11 +95,7 @@ func oneOffWithPayload(original *jobdef.Job, payload Payload, suffix string) *jo
 	j.ID = origin + jobdef.RunOfInfix + keyspace.TaskMark + suffix
 	j.Handler = original.HandlerName()
 	j.Payload = payload.inner
-	j.Labels = maps.Clone(j.Labels)
-	if j.Labels == nil {
-		j.Labels = map[string]string{}
-	}
-	j.Labels[LabelRunOf] = origin
+	j.Labels = lazymap.Set(maps.Clone(j.Labels), LabelRunOf, origin)
 	return j
 }
 
