@@ -180,10 +180,7 @@ func accessOf(ctx context.Context) Access {
 
 // deny returns an [ErrForbidden] that names the missing permission and the permissions of a.
 func (a Access) deny(role Role, format string, args ...any) error {
-	var has []string
-	for _, g := range a {
-		has = append(has, g.describe())
-	}
+	has := convertAll(a, func(g Grant) string { return g.describe() })
 	problem := "this needs the %s role for %s"
 	if a.Allows(role) {
 		problem = "the token's scope does not include %[2]s"

@@ -222,10 +222,7 @@ func (req *request) auditEntry(env *step.Env) *AuditEntry {
 		spec = req.spec
 		pauseEnded := req.state.Until != 0 && req.state.Until <= env.Now
 		if req.state.Mode == step.ModePaused && !pauseEnded {
-			entry.Paused = &Paused{Reason: req.state.PauseReason}
-			if req.state.Until != 0 {
-				entry.Paused.Until = req.state.Until.Time()
-			}
+			entry.Paused = &Paused{Reason: req.state.PauseReason, Until: req.state.Until.Time()}
 		}
 		entry.Before, _ = format.Marshal(spec.Job) // an unreadable job has no definition to restore
 	case event.Type == step.EventPut:

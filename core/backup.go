@@ -109,9 +109,6 @@ func gapsOf(loaded *migrate.Loaded) *LoadGaps {
 	if len(loaded.Skipped)+len(loaded.Restarted) == 0 {
 		return nil
 	}
-	gaps := &LoadGaps{Restarted: loaded.Restarted}
-	for _, skipped := range loaded.Skipped {
-		gaps.Skipped = append(gaps.Skipped, SkippedRange(skipped))
-	}
-	return gaps
+	skipped := convertAll(loaded.Skipped, func(r migrate.SkippedRange) SkippedRange { return SkippedRange(r) })
+	return &LoadGaps{Skipped: skipped, Restarted: loaded.Restarted}
 }

@@ -59,10 +59,7 @@ func (s *Scheduler) refreshExcludedDates(ctx context.Context, calendar string) (
 		return 0, err
 	}
 	for page := range slices.Chunk(ids, putPage) {
-		requests := make([]*request, len(page))
-		for i, id := range page {
-			requests[i] = newCalendarRefresh(id)
-		}
+		requests := convertAll(page, newCalendarRefresh)
 		if err := s.requestAll(ctx, requests, false); err != nil {
 			return jobs, err
 		}

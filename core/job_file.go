@@ -246,13 +246,8 @@ func (s *Scheduler) MarkLeft(ctx context.Context, source string, ids []string) e
 
 func (s *Scheduler) applyToAll(ctx context.Context, ids []string, event step.Event) (int, error) {
 	n := 0
-	for len(ids) > 0 {
-		page := ids[:min(len(ids), MaxBatch)]
-		ids = ids[len(page):]
-		requests := make([]*request, len(page))
-		for i, id := range page {
-			requests[i] = newRequest("prune", id, event)
-		}
+	for page := range slices.Chunk(ids, MaxBatch) {
+		requests := convertAll(page, func(id string) *request { return newRequest("prune", id, event) })
 		if err := s.requestAll(ctx, requests, false); err != nil {
 			return n, fmt.Errorf("prune jobs: %w", err)
 		}

@@ -348,10 +348,7 @@ func (s *Scheduler) DeleteAll(ctx context.Context, ids ...string) (map[string]in
 	deleted := make(map[string]int, min(len(ids), deletePage))
 	var errs errorList
 	for page := range slices.Chunk(ids, deletePage) {
-		requests := make([]*request, len(page))
-		for i, id := range page {
-			requests[i] = newRequest("delete", id, step.Event{Type: step.EventDelete})
-		}
+		requests := convertAll(page, func(id string) *request { return newRequest("delete", id, step.Event{Type: step.EventDelete}) })
 		if err := s.requestAll(ctx, requests, false); err != nil {
 			errs.add(fmt.Errorf("delete jobs: %w", err))
 			break

@@ -47,12 +47,8 @@ func (p Progress) IsZero() bool {
 func (p Progress) Validate() error {
 	var c validate.Errors
 	c.Within("progress.runs", p.Runs, 0, 1<<40)
-	if !p.IntervalStart.IsZero() {
-		c.Add(validate.StorableTime("progress.interval_start", p.IntervalStart))
-	}
-	if !p.Ticket.IsZero() {
-		c.Add(validate.StorableTime("progress.ticket", p.Ticket))
-	}
+	c.Add(validate.StorableTime("progress.interval_start", p.IntervalStart))
+	c.Add(validate.StorableTime("progress.ticket", p.Ticket))
 	if len(p.Skips) > step.MaxSkips {
 		c.Field("progress.skips", fmt.Sprintf("the list has %d entries", len(p.Skips)), fmt.Sprintf("use at most %d", step.MaxSkips))
 	}

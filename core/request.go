@@ -170,10 +170,7 @@ func (req *request) step(env step.Env, access Access) (Op, bool) {
 	}
 
 	req.addReceipt()
-	spec := req.spec
-	if req.effects.Spec != nil {
-		spec = req.effects.Spec
-	}
+	spec := req.effects.SpecOr(req.spec)
 	op := step.RecordOp(req.rec, spec, &req.effects, step.NoPod)
 	if req.inBulk && req.next.Mode == step.ModeDeleted {
 		op.History = nil

@@ -85,10 +85,7 @@ func (s *Scheduler) stepRequests(ctx context.Context, requests []*request, strip
 	if err != nil {
 		return nil, nil, err
 	}
-	keys := make([]string, len(requests))
-	for i, req := range requests {
-		keys[i] = keyspace.JobPrefix + req.id
-	}
+	keys := convertAll(requests, func(req *request) string { return keyspace.JobPrefix + req.id })
 	recs, err := s.store.Get(ctx, GetQuery{Keys: keys, Spec: true})
 	if err != nil {
 		return nil, nil, err

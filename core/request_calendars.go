@@ -86,11 +86,7 @@ func (s *Scheduler) newCalendars(ctx context.Context) *calendarCache {
 }
 
 func calendarKeys(names []string) []string {
-	keys := make([]string, len(names))
-	for i, name := range names {
-		keys[i] = keyspace.CalendarPrefix + name
-	}
-	return keys
+	return convertAll(names, func(name string) string { return keyspace.CalendarPrefix + name })
 }
 
 // resolve returns the job with the dates of its calendars excluded. It looks in assumed for

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -178,10 +179,5 @@ func changedNothing(err error) bool {
 	if strings.Contains(msg, "user_script") || strings.Contains(msg, "Error compiling script") {
 		return true
 	}
-	for _, p := range preScriptErrors() {
-		if strings.HasPrefix(msg, p) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(preScriptErrors(), func(prefix string) bool { return strings.HasPrefix(msg, prefix) })
 }

@@ -86,9 +86,7 @@ func (j Job) ValidateStored() error {
 }
 
 func (c *jobValidator) schedule(job Job) {
-	if err := job.Schedule.For(job.ID).Err(); err != nil {
-		c.Add(err)
-	}
+	c.Add(job.Schedule.For(job.ID).Err())
 	c.year("not_before", job.NotBefore)
 	c.year("not_after", job.NotAfter)
 }
