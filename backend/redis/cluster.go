@@ -49,9 +49,7 @@ func (s *Store) refreshCandidates(v *view, failed []failure) []string {
 	}
 	var order []string
 	for _, addr := range slices.Concat(first, good, s.settings.Cluster, bad) {
-		if !slices.Contains(order, addr) {
-			order = append(order, addr)
-		}
+		order = appendNew(order, addr)
 	}
 	return order
 }

@@ -64,11 +64,7 @@ func (s *Settings) greeting(ctx context.Context) string {
 	o := s.nodeOptions(s.addrs()[0])
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	dial := o.Dialer
-	if dial == nil {
-		dial = goredis.NewDialer(o)
-	}
-	c, err := dial(ctx, cmp.Or(o.Network, "tcp"), o.Addr)
+	c, err := dialerOf(o)(ctx, cmp.Or(o.Network, "tcp"), o.Addr)
 	if err != nil {
 		return ""
 	}

@@ -75,7 +75,8 @@ func (s *Store) list(ctx context.Context, r *readPipeline, q core.ListQuery) ([]
 			}
 			q.After = keys[len(recs)-1]
 			keys = keys[len(recs):]
-			if recs = dropMissing(recs); len(recs) > 0 {
+			recs = slices.DeleteFunc(recs, func(r core.Record) bool { return r.Version == 0 })
+			if len(recs) > 0 {
 				return recs, nil
 			}
 		}
@@ -223,15 +224,4 @@ func (s *Store) fetchPage(ctx context.Context, r *readPipeline, q core.GetQuery)
 		step = max(1, min(4*step, (table.PageBytes-size)*len(page)/max(size, 1)))
 	}
 	return page, nil
-}
-
-// dropMissing removes the records that do not exist from recs.
-func dropMissing(recs []core.Record) []core.Record {
-	kept := recs[:0]
-	for i := range recs {
-		if recs[i].Version != 0 {
-			kept = append(kept, recs[i])
-		}
-	}
-	return kept
 }
