@@ -65,7 +65,7 @@ func (c *compaction) run(ctx context.Context, folder string) error {
 		objects := windows[closes]
 		closed := closes <= c.now.Unix()
 		if !closed {
-			c.closesAt = earliest(c.closesAt, time.Unix(closes, 0))
+			c.closesAt = explain.Earliest(c.closesAt, time.Unix(closes, 0))
 			objects = fullTiers(objects)
 		}
 		if len(objects) < 2 {

@@ -108,7 +108,7 @@ func (a *Archive) expire(ctx context.Context, before time.Time, maxSize int64) (
 	for _, u := range []*usage{logs, records} {
 		e.size += u.total
 		for minute := range u.byMinute {
-			e.oldest = earliest(e.oldest, time.Unix(minute*60, 0))
+			e.oldest = explain.Earliest(e.oldest, time.Unix(minute*60, 0))
 		}
 	}
 	return e, nil
@@ -122,14 +122,6 @@ func (a *Archive) purge(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// earliest returns the earlier of two times, where zero means no time.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }
 
 // measure deletes the objects of a class that are older than before, and adds up the others.

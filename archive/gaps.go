@@ -22,7 +22,7 @@ type outcomeGap struct {
 }
 
 func (g *outcomeGap) add(other outcomeGap) {
-	g.From = earliest(g.From, other.From)
+	g.From = explain.Earliest(g.From, other.From)
 	g.To = explain.Later(g.To, other.To)
 	g.Count += other.Count
 }
@@ -42,7 +42,7 @@ func describeGaps(gaps []outcomeGap, q *OutcomeQuery) []string {
 	for _, g := range gaps {
 		switch {
 		case g.Began:
-			began = earliest(began, g.To)
+			began = explain.Earliest(began, g.To)
 		case !selected.overlaps(g.From, g.To):
 		case g.Count > 0:
 			dropped.add(g)
@@ -70,7 +70,7 @@ func describeGaps(gaps []outcomeGap, q *OutcomeQuery) []string {
 // asksBackTo reports whether the query asks for outcomes from t or earlier. A query without a start
 // asks only for what is kept, unless it also ends by t.
 func (q *OutcomeQuery) asksBackTo(t time.Time) bool {
-	start := earliest(q.Since, q.Until)
+	start := explain.Earliest(q.Since, q.Until)
 	return !start.IsZero() && !start.After(t)
 }
 
@@ -149,7 +149,7 @@ func (f *Finder) missingInStore(ctx context.Context, q *OutcomeQuery) (notes []s
 	for i := range pods {
 		if status := pods[i].Archive; status != nil && status.Error != "" {
 			failing = append(failing, pods[i].Name)
-			since = earliest(since, status.Since)
+			since = explain.Earliest(since, status.Since)
 		}
 	}
 	if len(failing) > 0 && (q.Until.IsZero() || since.Before(q.Until)) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
@@ -62,7 +63,7 @@ type writerEntry struct {
 
 // gap returns the period in which a lost writer may have had outcomes that it did not archive.
 func (e *writerEntry) gap(now time.Time) outcomeGap {
-	return outcomeGap{From: e.Stored, To: earliest(earliest(e.Lost, now), e.Seen.Add(reportInterval+storeTimeout)), Pod: e.Pod}
+	return outcomeGap{From: e.Stored, To: explain.Earliest(explain.Earliest(e.Lost, now), e.Seen.Add(reportInterval+storeTimeout)), Pod: e.Pod}
 }
 
 func (l *ledger) size() int64 { return l.Base + l.Written }
@@ -71,7 +72,7 @@ func (l *ledger) size() int64 { return l.Base + l.Written }
 func (l *ledger) addSmall(folder string, more smallObjects) {
 	old, known := l.Folders[folder]
 	if known || len(l.Folders) < maxFolders {
-		l.Folders[folder] = smallObjects{Added: old.Added + more.Added, ClosesAt: earliest(old.ClosesAt, more.ClosesAt)}
+		l.Folders[folder] = smallObjects{Added: old.Added + more.Added, ClosesAt: explain.Earliest(old.ClosesAt, more.ClosesAt)}
 	}
 }
 

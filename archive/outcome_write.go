@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
@@ -88,9 +89,9 @@ func (q *outcomeQueue) waiting() bool {
 func (q *outcomeQueue) storedUntil(now time.Time) time.Time {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	until := earliest(earliest(now, q.listening), q.gap.From)
+	until := explain.Earliest(explain.Earliest(now, q.listening), q.gap.From)
 	if len(q.records) > 0 {
-		until = earliest(until, q.records[0].Time)
+		until = explain.Earliest(until, q.records[0].Time)
 	}
 	return until.Add(-eventDelay)
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
@@ -118,9 +120,7 @@ func (a *Archive) latestFireIn(ctx context.Context, segments []segment, job jobH
 		if err != nil {
 			return time.Time{}, err
 		}
-		if last.After(latest) {
-			latest = last
-		}
+		latest = explain.Later(last, latest)
 		segments = segments[1:]
 		if len(segments) > 0 && segments[0].day.UnixMicro()+segments[0].last <= latest.UnixMicro() {
 			break

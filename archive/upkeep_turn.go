@@ -144,7 +144,7 @@ func (t *turn) record(l *ledger, now time.Time) {
 	}
 	if t.succeeded(choreExpire) {
 		l.Base = t.expired.size - t.written // later writes may count twice, which only makes the next expiry early
-		l.Oldest = earliest(t.expired.oldest, t.started)
+		l.Oldest = explain.Earliest(t.expired.oldest, t.started)
 		l.Listed = t.started
 		l.Unsure = false
 	}

@@ -37,3 +37,11 @@ func Later(a, b time.Time) time.Time {
 	}
 	return b
 }
+
+// Earliest returns the earlier of two times, but ignores a zero time.
+func Earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}

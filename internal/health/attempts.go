@@ -74,7 +74,7 @@ func (o *outage) add(task core.FailingTask, lastSuccess time.Time) {
 	o.tasks = append(o.tasks, task)
 	if task.Since.After(lastSuccess) {
 		o.newTasks++
-		o.since = earlier(o.since, task.Since) // the pods may have restarted since
+		o.since = explain.Earliest(o.since, task.Since) // the pods may have restarted since
 	}
 }
 
@@ -91,7 +91,7 @@ func (c *Cluster) outageOf(pods []*core.Activity) *outage {
 		}
 		o.attempts += a.Failed.Count
 		settled = settled || c.Now.Sub(a.Failed.First) > Silence
-		o.since = earlier(o.since, explain.Later(a.Failed.First, lastSuccess))
+		o.since = explain.Earliest(o.since, explain.Later(a.Failed.First, lastSuccess))
 		for _, task := range a.Failed.Tasks {
 			o.add(task, lastSuccess)
 		}

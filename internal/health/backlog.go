@@ -74,7 +74,7 @@ func (c *Cluster) Backlogs() []Backlog {
 func (c *Cluster) addCountedBacklogs(byName map[string]Backlog, q *core.QueueStatus) {
 	count := func(example *core.JobStatus, since time.Time, tasks int) {
 		if b := byName[TasksName(example)]; tasks >= b.Count {
-			byName[TasksName(example)] = Backlog{Oldest: cmp.Or(b.Oldest, example), Since: earlier(b.Since, since), Count: tasks, AtLeast: q.AtLeast}
+			byName[TasksName(example)] = Backlog{Oldest: cmp.Or(b.Oldest, example), Since: explain.Earliest(b.Since, since), Count: tasks, AtLeast: q.AtLeast}
 		}
 	}
 	for _, ready := range q.ReadyByHandler {

@@ -96,8 +96,8 @@ func (g *Group) add(p *Problem) {
 	g.Count += max(p.Count, 1)
 	g.Jobs = append(g.Jobs, p.Jobs...)
 	g.AtLeast = g.AtLeast || p.AtLeast
-	g.Since = earlier(g.Since, p.Since)
-	g.Next = earlier(g.Next, p.Next)
+	g.Since = explain.Earliest(g.Since, p.Since)
+	g.Next = explain.Earliest(g.Next, p.Next)
 }
 
 func remedyForOthers(kind Kind) Remedy {

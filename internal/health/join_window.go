@@ -103,7 +103,7 @@ func (x *Judge) lastRegularRun(join *core.JobStatus) time.Time {
 	if join.Counts.Fires == 0 { // the join may be newer than the failure
 		last = join.Defined
 		for _, success := range join.Join.Succeeded {
-			last = earlier(last, success.Nominal.Add(-join.RequiresWithin))
+			last = explain.Earliest(last, success.Nominal.Add(-join.RequiresWithin))
 		}
 	}
 	return last
@@ -158,7 +158,7 @@ func (x *Judge) schedulesNeverMeet(join *core.JobStatus) bool {
 			if next.IsZero() {
 				return false
 			}
-			first, last = earlier(first, next), explain.Later(last, next)
+			first, last = explain.Earliest(first, next), explain.Later(last, next)
 		}
 		if last.Sub(first) <= join.RequiresWithin {
 			return false
