@@ -25,12 +25,8 @@ func (x *Judge) UnservedClass(class *core.JobCount) *Problem {
 
 // CountedJobProblems returns the problems of the jobs that the survey of a large cluster has only counted.
 func (c *Cluster) CountedJobProblems() (found []Problem) {
-	if c.Survey.Census == nil {
-		return nil
-	}
-	for i := range c.Survey.Census.Others {
-		class := &c.Survey.Census.Others[i]
-		p := cmp.Or(c.UnservedClass(class), UnreadFailures(class.Failing))
+	for _, class := range c.OtherJobs() {
+		p := cmp.Or(c.UnservedClass(&class), UnreadFailures(class.Failing))
 		if p.Count > 0 {
 			found = append(found, *p)
 		}

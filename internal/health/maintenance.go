@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -11,9 +10,9 @@ import (
 
 // Held explains that the job's queue is on hold, if every live pod that can run the job obeys a hold.
 func Held(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
-	queue, held := cmp.Or(job.Queue, core.DefaultQueue), false
+	queue, held := queueOf(job), false
 	for i := range pods {
-		if p := &pods[i]; now.Sub(p.Beat) <= Silence && p.CanRun(job) {
+		if p := &pods[i]; isAble(p, job, now) {
 			exempt := !slices.Contains(p.HeldStrictly, queue) && job.IsMonitoring()
 			held = slices.Contains(p.Held, queue) && !exempt
 			if !held {
