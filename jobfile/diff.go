@@ -107,7 +107,7 @@ func changedFields(a, b *core.Job) ([]string, error) {
 			continue
 		}
 		for _, subfield := range subfieldNames(va, vb) {
-			if !equal(va.subfield(subfield), vb.subfield(subfield)) {
+			if !equal(va.get(subfield), vb.get(subfield)) {
 				names = append(names, name+"."+subfield)
 			}
 		}
@@ -128,14 +128,6 @@ func subfieldNames(a, b *node) []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// subfield is like get but allows n to be nil.
-func (n *node) subfield(name string) *node {
-	if n == nil {
-		return nil
-	}
-	return n.get(name)
 }
 
 func equal(a, b *node) bool {

@@ -54,6 +54,9 @@ type field struct {
 
 // get returns the value of a field, or nil.
 func (n *node) get(name string) *node {
+	if n == nil {
+		return nil
+	}
 	for _, f := range n.fields {
 		if f.name == name {
 			return f.value

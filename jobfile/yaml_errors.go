@@ -82,13 +82,10 @@ func faultyLine(data []byte, reported int) (at int, line, before string) {
 // lineEnds returns the offset just past the end of each line.
 func lineEnds(data []byte) []int {
 	var ends []int
-	for from := 0; from < len(data); {
-		n := bytes.IndexByte(data[from:], '\n')
-		if n < 0 {
-			n = len(data) - from - 1
-		}
-		from += n + 1
-		ends = append(ends, from)
+	end := 0
+	for line := range bytes.Lines(data) {
+		end += len(line)
+		ends = append(ends, end)
 	}
 	return ends
 }
