@@ -70,14 +70,9 @@ func Backup(ctx context.Context, store core.Store, w io.Writer, o BackupOptions)
 // Verify reads a whole backup and checks its format and checksum. The error for a truncated or corrupt
 // backup wraps [core.ErrInvalid].
 func Verify(ctx context.Context, r io.Reader) (Info, error) {
-	info, _, err := verify(ctx, r)
-	return info, err
-}
-
-func verify(ctx context.Context, r io.Reader) (Info, header, error) {
 	in, err := newReader(r)
 	if err != nil {
-		return Info{}, header{}, err
+		return Info{}, err
 	}
 	defer in.release()
 	info := Info{ID: in.header.ID, Time: in.header.Time}
@@ -86,11 +81,11 @@ func verify(ctx context.Context, r io.Reader) (Info, header, error) {
 			err = ctx.Err()
 		}
 		if err != nil {
-			return Info{}, header{}, err
+			return Info{}, err
 		}
 		info.count(&it, nil)
 	}
-	return info, in.header, nil
+	return info, nil
 }
 
 // RestoreOptions configures [Restore].
@@ -126,7 +121,7 @@ func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOp
 	if err != nil {
 		return Restored{}, fmt.Errorf("read the backup: %w", err)
 	}
-	info, head, err := verify(ctx, r)
+	info, err := Verify(ctx, r)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -155,7 +150,7 @@ func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOp
 	}
 	loaded, err := s.Load(ctx, items, core.LoadOptions{
 		Name: "backup " + info.ID, Total: info.Jobs, Merge: o.Merge, RunMissed: o.RunMissed,
-		OldTime: time.Now().Add(time.Duration(head.Skew) * time.Microsecond), Taken: info.Time,
+		OldTime: time.Now().Add(time.Duration(in.header.Skew) * time.Microsecond), Taken: info.Time,
 	})
 	restored := Restored{Info: info, Kept: loaded.Kept, Omitted: loaded.Omitted, Gaps: loaded.Gaps}
 	if err == nil && !o.Merge {
