@@ -21,7 +21,6 @@ type limitRequest struct {
 // limitResponse is the result of a limitRequest.
 type limitResponse struct {
 	Changes int     `json:"changes"` // successful changes
-	Refused int     `json:"refused"`
 	Seconds float64 `json:"seconds"`
 	P50     float64 `json:"p50"` // batch latency in milliseconds
 	P99     float64 `json:"p99"`
@@ -40,8 +39,8 @@ type caller struct {
 	state []byte
 	recs  []core.Record
 
-	changes, refused int
-	took             []time.Duration
+	changes int
+	took    []time.Duration
 }
 
 // limit handles a limitRequest. A request with a zero duration creates the records. The next
@@ -64,7 +63,6 @@ func (h *host) limit(ctx context.Context, o limitRequest) (*limitResponse, error
 	var took []time.Duration
 	for _, c := range h.callers {
 		a.Changes += c.changes
-		a.Refused += c.refused
 		took = append(took, c.took...)
 	}
 	a.P50, a.P99 = millis(percentile.Of(took, 50)), millis(percentile.Of(took, 99))
@@ -91,7 +89,7 @@ func (h *host) newCallers(o limitRequest) []*caller {
 // every record's due time by a second and changes its state.
 func (c *caller) change(ctx context.Context, length time.Duration) error {
 	due := time.Now().Add(farFuture).UTC().Truncate(time.Second)
-	c.changes, c.refused, c.took = 0, 0, nil
+	c.changes, c.took = 0, nil
 	for n, begun := 0, time.Now(); n == 0 || time.Since(begun) < length; n++ {
 		due = due.Add(time.Second)
 		copy(c.state, strconv.Itoa(n)+" ")
@@ -121,7 +119,6 @@ func (c *caller) send(ctx context.Context, ops []core.Op) error {
 			c.recs[i] = ops[i].New
 			c.recs[i].Version = result.Version
 		case errors.Is(result.Err, core.ErrConflict):
-			c.refused++
 			c.recs[i] = result.Current
 			c.recs[i].Key = ops[i].Old.Key
 		default:
