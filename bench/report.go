@@ -155,7 +155,7 @@ func (r *run) compose(t *tally, facts []figure.Fact) *Report {
 		rep.Idle = &idle
 	}
 	for n, x := range t.perPod {
-		share := Share{Pod: podName(n), Executions: x, Percent: percent(x, t.executions)}
+		share := Share{Pod: podName(n), Executions: x, Percent: ratio(100*int64(x), int64(t.executions))}
 		if len(r.window.hosts) == len(t.perPod) && r.window.hosts[n].Known {
 			share.CPUSeconds = &r.window.hosts[n].CPU
 		}
@@ -219,15 +219,7 @@ func divide(v float64, n int) *float64 {
 	if n == 0 {
 		return nil
 	}
-	v /= float64(n)
-	return &v
-}
-
-func percent(part, whole int) float64 {
-	if whole == 0 {
-		return 0
-	}
-	return 100 * float64(part) / float64(whole)
+	return new(v / float64(n))
 }
 
 func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

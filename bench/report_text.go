@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -62,20 +63,13 @@ const busyLag = 500 * time.Millisecond
 func (s *StoreInfo) text() string {
 	parts := []string{s.Address}
 	for _, f := range s.Facts {
-		parts = append(parts, f.Name+" "+orNone(f.Value))
+		parts = append(parts, f.Name+" "+cmp.Or(f.Value, `""`))
 	}
 	text := strings.Join(parts, ", ")
 	if s.Corrected {
 		text += fmt.Sprintf("; the store's clock is %s ahead, and lateness is corrected for this", ms(s.ClockAheadMS))
 	}
 	return text
-}
-
-func orNone(v string) string {
-	if v == "" {
-		return `""`
-	}
-	return v
 }
 
 func machineText(m figure.Machine) string {
@@ -120,8 +114,7 @@ func (c *Cost) busy(seconds *float64) *float64 {
 	if seconds == nil {
 		return nil
 	}
-	v := 100 * *seconds / c.Seconds
-	return &v
+	return new(100 * *seconds / c.Seconds)
 }
 
 func number(v *float64, format string) string {
