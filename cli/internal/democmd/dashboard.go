@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/execlog"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
 // viewerGracePeriod is how long the demo keeps running after the last dashboard viewer disconnects.
@@ -59,14 +60,10 @@ func (d *demo) waitForViewers(ctx context.Context) {
 		return
 	}
 	d.show.message("the demo's jobs have finished; the pods keep running while the dashboard is open; press Ctrl-C to see the report")
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for w.HasViewers(viewerGracePeriod) {
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, time.Second) {
 			d.interruptedAfterJobs = true
 			return
-		case <-tick.C:
 		}
 	}
 }

@@ -167,13 +167,9 @@ func (d *demo) awaitPods(ctx context.Context) error {
 
 // awaitSession waits until the pod's session is open.
 func awaitSession(ctx context.Context, s *core.Scheduler) error {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for s.Session() == "" {
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			return fmt.Errorf("the demo stopped before all of its pods had connected to the backend: %w", context.Cause(ctx))
-		case <-tick.C:
 		}
 	}
 	return nil
