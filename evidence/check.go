@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,22 +36,15 @@ const (
 )
 
 func (o *Options) withDefaults() Options {
-	var v Options
-	if o != nil {
-		v = *o
-	}
+	v := *cmp.Or(o, &Options{})
 	switch {
 	case v.Skew == 0:
 		v.Skew = defaultSkew
 	case v.Skew < 0:
 		v.Skew = 0
 	}
-	if v.Settle <= 0 {
-		v.Settle = defaultSettle
-	}
-	if v.Window <= 0 {
-		v.Window = defaultWindow
-	}
+	v.Settle = cmp.Or(max(v.Settle, 0), defaultSettle)
+	v.Window = cmp.Or(max(v.Window, 0), defaultWindow)
 	return v
 }
 

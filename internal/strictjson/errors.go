@@ -1,6 +1,7 @@
 package strictjson
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
@@ -30,11 +31,7 @@ func (e *Error) Error() string { return e.Unwrap().Error() }
 
 // Unwrap returns the error as a [*core.FieldError].
 func (e *Error) Unwrap() error {
-	field := e.Field
-	if field == "" {
-		field = "JSON"
-	}
-	return &core.FieldError{Field: field, Problem: e.Problem, Remedy: e.Remedy}
+	return &core.FieldError{Field: cmp.Or(e.Field, "JSON"), Problem: e.Problem, Remedy: e.Remedy}
 }
 
 func describe(err error) *Error {

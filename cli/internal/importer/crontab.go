@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -141,10 +142,7 @@ func (t *crontabParser) read(e *Entry, line string) error {
 		e.Lost = "@reboot is not supported because a cluster has no single boot time; start this command on the machine, for example with a systemd service"
 		return nil
 	}
-	zone := t.zone
-	if zone == "" {
-		zone = t.opts.Zone
-	}
+	zone := cmp.Or(t.zone, t.opts.Zone)
 	if zone == "" {
 		return ErrZone
 	}
