@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -105,12 +106,7 @@ func (s *transition) note() {
 	for i := range s.new.Runs {
 		r := &s.new.Runs[i]
 		b.WriteString(" " + stamp(r.Fire) + "#" + string(rune('0'+min(r.Attempt, 9))) + ":")
-		switch r.Claim {
-		case "":
-			b.WriteString("waits")
-		default:
-			b.WriteString(r.Claim)
-		}
+		b.WriteString(cmp.Or(r.Claim, "waits"))
 		b.WriteString("<" + stamp(r.Due))
 	}
 	for i := range s.ends {

@@ -289,9 +289,7 @@ func (c *conn) knownAt(at time.Time) map[string]uint64 {
 func (c *conn) known() map[string]uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := make(map[string]uint64, len(c.seen))
-	maps.Copy(out, c.seen)
-	return out
+	return maps.Clone(c.seen)
 }
 
 // Watch implements [core.Store].
