@@ -46,16 +46,6 @@ type File struct {
 	Lapsed map[string]error
 }
 
-// Decode is like [Read] but returns only the job definitions. It omits the file's pauses, progress
-// and calendars.
-func Decode(name string, r io.Reader) ([]core.Job, error) {
-	f, err := Read(name, r)
-	if err != nil {
-		return nil, err
-	}
-	return f.Jobs, nil
-}
-
 // Read parses and validates a job file. The name argument is the file name to show in errors.
 //
 // The file may contain JSON, or one or more YAML documents. If the file name ends in ".json", only

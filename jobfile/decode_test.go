@@ -14,11 +14,11 @@ import (
 
 func decode(t *testing.T, name, text string) []core.Job {
 	t.Helper()
-	jobs, err := Decode(name, strings.NewReader(text))
+	read, err := Read(name, strings.NewReader(text))
 	if err != nil {
 		t.Fatalf("decode %s: %v", name, err)
 	}
-	return jobs
+	return read.Jobs
 }
 
 // everyField returns the job in everyFieldYAML, which has a field of every type.
@@ -46,7 +46,7 @@ func TestFieldsSurviveAFile(t *testing.T) {
 	want := []core.Job{fieldtest.Decode[core.Job](t, fieldtest.Compatible()...)}
 	for _, format := range []Format{YAML, JSON} {
 		var file strings.Builder
-		if err := Encode(&file, want, format); err != nil {
+		if err := (&File{Jobs: want}).Write(&file, format); err != nil {
 			t.Fatal(err)
 		}
 		if got := decode(t, "jobs."+string(format), file.String()); !reflect.DeepEqual(got, want) {
@@ -218,7 +218,7 @@ func TestAllMistakesAtOnce(t *testing.T) {
     queue: true
     zzz: 1
 `
-	_, err := Decode("jobs.yaml", strings.NewReader(text))
+	_, err := Read("jobs.yaml", strings.NewReader(text))
 	expect(t, err,
 		"jobs.yaml:3: job a: schedule: ",
 		`jobs.yaml:4: job a: unknown field "timeot"; did you mean "timeout"?`,
@@ -277,7 +277,7 @@ func TestBrokenFiles(t *testing.T) {
 		{"deep json", "f.json", strings.Repeat("[", 600) + strings.Repeat("]", 600), "f.json:1: values are nested more than 500 levels deep"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := Decode(c.file, strings.NewReader(c.text))
+			_, err := Read(c.file, strings.NewReader(c.text))
 			expect(t, err, c.want)
 		})
 	}
@@ -323,7 +323,7 @@ jobs:
 ---
 [
 `
-	_, err := Decode("f.yaml", strings.NewReader(text))
+	_, err := Read("f.yaml", strings.NewReader(text))
 	expect(t, err,
 		"f.yaml:1: the merge key << requires an object, not 5 (a number)",
 		"f.yaml:4: job a: schedule: ",
@@ -348,27 +348,27 @@ func TestAliasesAreBounded(t *testing.T) {
 		prev, name := string(rune('0'+i-1)), string(rune('0'+i))
 		bomb += "x-" + name + ": &a" + name + " [" + strings.Repeat("*a"+prev+", ", 10) + "]\n"
 	}
-	_, err := Decode("bomb.yaml", strings.NewReader(bomb+"jobs: []\n"))
+	_, err := Read("bomb.yaml", strings.NewReader(bomb+"jobs: []\n"))
 	if err == nil || !strings.Contains(err.Error(), "the values take more than 16 MiB") {
 		t.Errorf("got %v", err)
 	}
 	long := "x-0: &a " + strings.Repeat("z", 1<<20) + "\nx-1: [" + strings.Repeat("*a, ", 400) + "]\njobs: []\n"
-	if _, err := Decode("long.yaml", strings.NewReader(long)); err == nil {
+	if _, err := Read("long.yaml", strings.NewReader(long)); err == nil {
 		t.Error("a text of 100 MiB was built")
 	}
 }
 
 func TestSizeLimit(t *testing.T) {
 	text := `{"jobs": []}` + strings.Repeat(" ", MaxLength-12)
-	if _, err := Decode("f.json", strings.NewReader(text)); err != nil {
+	if _, err := Read("f.json", strings.NewReader(text)); err != nil {
 		t.Errorf("at the limit: %v", err)
 	}
-	_, err := Decode("f.yaml", strings.NewReader(text+" "))
+	_, err := Read("f.yaml", strings.NewReader(text+" "))
 	expect(t, err, "f.yaml: the input is larger than 64 MiB; split it into several files")
 }
 
 func TestManyMistakesAreCut(t *testing.T) {
-	_, err := Decode("f.yaml", strings.NewReader(strings.Repeat("- 1\n", 150)))
+	_, err := Read("f.yaml", strings.NewReader(strings.Repeat("- 1\n", 150)))
 	if lines := strings.Split(err.Error(), "\n"); len(lines) != maxErrors+1 || lines[maxErrors] != "f.yaml: and 50 more problems" {
 		t.Errorf("%d messages, the last %q", len(lines), lines[len(lines)-1])
 	}
@@ -381,7 +381,7 @@ var errBroken = errors.New("broken pipe")
 func (brokenReader) Read([]byte) (int, error) { return 0, errBroken }
 
 func TestReadError(t *testing.T) {
-	if _, err := Decode("stdin", brokenReader{}); !errors.Is(err, errBroken) || errors.Is(err, core.ErrInvalid) {
+	if _, err := Read("stdin", brokenReader{}); !errors.Is(err, errBroken) || errors.Is(err, core.ErrInvalid) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -403,13 +403,14 @@ func FuzzDecode(f *testing.F) {
 	f.Add("jobs.json", `{"id":"a","schedule":"every 5s","payload":{"$base64":"AAH/"}}`)
 	f.Add("x", `[{"id":"a","schedule":"at 2026-01-02T03:04:05Z","labels":{"a":"b: #c"}}]`)
 	f.Fuzz(func(t *testing.T, name, text string) {
-		jobs, err := Decode(name, strings.NewReader(text))
+		read, err := Read(name, strings.NewReader(text))
 		if err != nil {
 			if !errors.Is(err, core.ErrInvalid) {
 				t.Fatalf("not an invalid file: %v", err)
 			}
 			return
 		}
+		jobs := read.Jobs
 		for _, job := range jobs {
 			if err := job.Validate(); err != nil {
 				t.Fatalf("an invalid job: %v", err)
@@ -425,8 +426,8 @@ func FuzzDecode(f *testing.F) {
 func TestTaskFields(t *testing.T) {
 	const text = `jobs: [{id: "hook~1", handler: hook, schedule: "at 2030-01-01T00:00:00Z", group: g, ordered: true, discard: true,
   deadline: "2030-01-02T01:00:00+01:00"}]`
-	jobs, err := Decode("tasks.yaml", strings.NewReader(text))
-	if err != nil || !jobs[0].Ordered || !jobs[0].Discard || jobs[0].Deadline.Format(time.RFC3339) != "2030-01-02T00:00:00Z" {
-		t.Errorf("got %+v, %v", jobs, err)
+	jobs := decode(t, "tasks.yaml", text)
+	if !jobs[0].Ordered || !jobs[0].Discard || jobs[0].Deadline.Format(time.RFC3339) != "2030-01-02T00:00:00Z" {
+		t.Errorf("got %+v", jobs)
 	}
 }

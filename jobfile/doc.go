@@ -10,8 +10,8 @@
 // A file can also be a bare list of jobs or a single job. Each job has the JSON fields of
 // [core.Job]. Top-level keys that start with "x-" are ignored and can hold YAML anchors.
 //
-// [Decode] reports all problems in a file at once, each with its line number. [Encode] writes a
-// file that Decode reads back as the same definitions. [Diff] reports what importing the jobs would
+// [Read] reports all problems in a file at once, each with its line number. [File.Write] writes a
+// file that Read reads back as the same definitions. [Diff] reports what importing the jobs would
 // change.
 //
 // # Payloads

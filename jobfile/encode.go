@@ -29,17 +29,12 @@ const (
 // base64Key is the key of the object that wraps a base64-encoded, non-JSON payload.
 const base64Key = "$base64"
 
-// Encode writes jobs to w as a job file, in the given order. It omits fields that have their
-// default value.
+// Write writes the file's name, calendars and jobs to w. It keeps the order of the jobs, includes
+// their pauses and progress, and omits fields that have their default value.
 //
-// [Decode] can read the output back into the same job definitions. A payload from [core.Bytes] keeps
+// [Read] can read the output back into the same job definitions. A payload from [core.Bytes] keeps
 // its bytes. Other payloads may come back with different escape sequences, which
 // [core.Scheduler.Put] does not treat as a change.
-func Encode(w io.Writer, jobs []core.Job, format Format) error {
-	return (&File{Jobs: jobs}).Write(w, format)
-}
-
-// Write is like [Encode] but also writes the file's name, pauses, progress and calendars.
 func (f *File) Write(w io.Writer, format Format) error {
 	var text []byte
 	var err error

@@ -16,11 +16,11 @@ func TestExportNearTheDepthLimit(t *testing.T) {
 		job := core.Job{ID: "deep", Schedule: core.Every(time.Hour), Payload: core.Bytes([]byte(payload))}
 		for _, format := range []Format{JSON, YAML} {
 			var file bytes.Buffer
-			if err := Encode(&file, []core.Job{job}, format); err != nil {
+			if err := (&File{Jobs: []core.Job{job}}).Write(&file, format); err != nil {
 				t.Fatal(err)
 			}
-			jobs, err := Decode("export", &file)
-			if err != nil || string(jobs[0].Payload.Bytes()) != payload {
+			read, err := Read("export", &file)
+			if err != nil || string(read.Jobs[0].Payload.Bytes()) != payload {
 				t.Errorf("depth %d, format %v: %v", depth, format, err)
 			}
 		}
@@ -32,10 +32,10 @@ func TestExportOfADeepPayloadStaysSmall(t *testing.T) {
 	job := core.Job{ID: "deep", Schedule: core.Every(time.Hour), Payload: core.Bytes([]byte(payload))}
 	for _, format := range []Format{JSON, YAML} {
 		var file bytes.Buffer
-		if err := Encode(&file, []core.Job{job}, format); err != nil || file.Len() > 2*len(payload) {
+		if err := (&File{Jobs: []core.Job{job}}).Write(&file, format); err != nil || file.Len() > 2*len(payload) {
 			t.Fatalf("format %v: got %d bytes for %d: %v", format, file.Len(), len(payload), err)
 		}
-		if jobs, err := Decode("export", &file); err != nil || string(jobs[0].Payload.Bytes()) != payload {
+		if read, err := Read("export", &file); err != nil || string(read.Jobs[0].Payload.Bytes()) != payload {
 			t.Errorf("format %v: the payload has changed: %v", format, err)
 		}
 	}

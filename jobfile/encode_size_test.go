@@ -15,7 +15,7 @@ func TestPayloadThatEscapingMakesTooLarge(t *testing.T) {
 		jobs := []core.Job{{ID: "a", Schedule: core.Manual(), Payload: core.RawJSON(text)}}
 		for _, format := range []Format{YAML, JSON} {
 			var b bytes.Buffer
-			if err := Encode(&b, jobs, format); err != nil {
+			if err := (&File{Jobs: jobs}).Write(&b, format); err != nil {
 				t.Fatal(err)
 			}
 			back := decode(t, "f."+string(format), b.String())

@@ -18,17 +18,17 @@ func roundTrip(t *testing.T, jobs []core.Job) {
 	t.Helper()
 	for _, format := range []Format{YAML, JSON} {
 		var b bytes.Buffer
-		if err := Encode(&b, jobs, format); err != nil {
+		if err := (&File{Jobs: jobs}).Write(&b, format); err != nil {
 			t.Fatalf("encode %s: %v", format, err)
 		}
 		if b.Len() > MaxLength {
 			continue // escaping can push a valid input file over the size limit
 		}
-		back, err := Decode("back."+string(format), bytes.NewReader(b.Bytes()))
+		back, err := Read("back."+string(format), bytes.NewReader(b.Bytes()))
 		if err != nil {
 			t.Fatalf("%v\n%s", err, b.Bytes())
 		}
-		changes, err := Diff(jobs, back)
+		changes, err := Diff(jobs, back.Jobs)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func roundTrip(t *testing.T, jobs []core.Job) {
 func TestRoundTripEveryField(t *testing.T) {
 	for _, format := range []Format{YAML, JSON} {
 		var b bytes.Buffer
-		if err := Encode(&b, []core.Job{everyField()}, format); err != nil {
+		if err := (&File{Jobs: []core.Job{everyField()}}).Write(&b, format); err != nil {
 			t.Fatal(err)
 		}
 		if got := decode(t, "f."+string(format), b.String()); !reflect.DeepEqual(got, []core.Job{everyField()}) {
@@ -57,7 +57,7 @@ func TestRoundTripEveryField(t *testing.T) {
 
 func TestEncodeText(t *testing.T) {
 	var b strings.Builder
-	if err := Encode(&b, []core.Job{everyField(), {ID: "a", Schedule: core.Every(5 * time.Second)}}, YAML); err != nil {
+	if err := (&File{Jobs: []core.Job{everyField(), {ID: "a", Schedule: core.Every(5 * time.Second)}}}).Write(&b, YAML); err != nil {
 		t.Fatal(err)
 	}
 	const want = `jobs:
@@ -127,11 +127,11 @@ func TestEncodeText(t *testing.T) {
 		t.Errorf("got\n%s", b.String())
 	}
 	b.Reset()
-	if err := Encode(&b, nil, YAML); err != nil || b.String() != "jobs: []\n" {
+	if err := (&File{}).Write(&b, YAML); err != nil || b.String() != "jobs: []\n" {
 		t.Errorf("no jobs: %q, %v", b.String(), err)
 	}
 	b.Reset()
-	if err := Encode(&b, []core.Job{{ID: "a", Schedule: core.Every(5 * time.Second), Payload: core.JSON([]int{1})}}, JSON); err != nil {
+	if err := (&File{Jobs: []core.Job{{ID: "a", Schedule: core.Every(5 * time.Second), Payload: core.JSON([]int{1})}}}).Write(&b, JSON); err != nil {
 		t.Fatal(err)
 	}
 	const wantJSON = `{
@@ -164,7 +164,7 @@ func TestAwkwardPayloads(t *testing.T) {
 		roundTrip(t, jobs)
 		for _, format := range []Format{YAML, JSON} {
 			var b bytes.Buffer
-			if err := Encode(&b, jobs, format); err != nil {
+			if err := (&File{Jobs: jobs}).Write(&b, format); err != nil {
 				t.Fatal(err)
 			}
 			got := decode(t, "f."+string(format), b.String())[0].Payload.Bytes()
@@ -201,16 +201,16 @@ func TestRandomTexts(t *testing.T) {
 
 func TestEncodeErrors(t *testing.T) {
 	var b strings.Builder
-	if err := Encode(&b, nil, "toml"); !errors.Is(err, core.ErrInvalid) || !strings.Contains(err.Error(), `"toml"`) {
+	if err := (&File{}).Write(&b, "toml"); !errors.Is(err, core.ErrInvalid) || !strings.Contains(err.Error(), `"toml"`) {
 		t.Errorf("format: %v", err)
 	}
-	if err := Encode(&b, []core.Job{{ID: "bad"}}, YAML); err == nil || !strings.Contains(err.Error(), "encode job bad") {
+	if err := (&File{Jobs: []core.Job{{ID: "bad"}}}).Write(&b, YAML); err == nil || !strings.Contains(err.Error(), "encode job bad") {
 		t.Errorf("no schedule: %v", err)
 	}
-	if err := Encode(&b, []core.Job{{ID: "bad", Schedule: core.Every(time.Second), Payload: core.JSON(func() {})}}, YAML); err == nil {
+	if err := (&File{Jobs: []core.Job{{ID: "bad", Schedule: core.Every(time.Second), Payload: core.JSON(func() {})}}}).Write(&b, YAML); err == nil {
 		t.Error("a function was encoded")
 	}
-	if err := Encode(brokenWriter{}, nil, YAML); !errors.Is(err, errBroken) {
+	if err := (&File{}).Write(brokenWriter{}, YAML); !errors.Is(err, errBroken) {
 		t.Errorf("write: %v", err)
 	}
 }
@@ -242,7 +242,7 @@ func TestInvalidGroupRate(t *testing.T) {
 		"100/week":    `group_rate: "100/week" is not a valid rate`,
 		"0/1m":        "group_rate: 0 starts is out of range",
 	} {
-		_, err := Decode("jobs", strings.NewReader("{id: a, schedule: every 1s, group: g, group_rate: "+value+"}"))
+		_, err := Read("jobs", strings.NewReader("{id: a, schedule: every 1s, group: g, group_rate: "+value+"}"))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", value, err, want)
 		}

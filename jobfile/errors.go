@@ -12,7 +12,7 @@ import (
 
 // An Error describes one problem in a job file. It matches [core.ErrInvalid] in errors.Is.
 type Error struct {
-	File    string // file name as passed to Read or Decode
+	File    string // file name as passed to Read
 	Line    int    // 1-based line number; 0 if the problem concerns the whole file
 	Job     string // ID of the affected job, if known
 	Problem string // the field name, the problem and the remedy

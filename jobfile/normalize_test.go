@@ -35,7 +35,7 @@ func TestNamesAndPods(t *testing.T) {
 		"days_off: {de: 1}":              "f.yaml:3: job a: days_off: the value cannot be an object; write a list such as [one, two]",
 		"day_off: de":                    `f.yaml:3: job a: unknown field "day_off"; did you mean "days_off"?`,
 	} {
-		_, err := Decode("f.yaml", strings.NewReader("id: a\nschedule: every 1m\n"+text+"\n"))
+		_, err := Read("f.yaml", strings.NewReader("id: a\nschedule: every 1m\n"+text+"\n"))
 		expect(t, err, want)
 	}
 }

@@ -8,11 +8,11 @@ import (
 )
 
 func decodePayload(value string) (string, error) {
-	jobs, err := Decode("jobs.yaml", strings.NewReader("id: a\nschedule: manual\npayload:\n  to:\n    - "+value))
+	read, err := Read("jobs.yaml", strings.NewReader("id: a\nschedule: manual\npayload:\n  to:\n    - "+value))
 	if err != nil {
 		return "", err
 	}
-	return string(jobs[0].Payload.Bytes()), nil
+	return string(read.Jobs[0].Payload.Bytes()), nil
 }
 
 func TestPayloadValuesAreKeptAsWritten(t *testing.T) {
@@ -33,27 +33,27 @@ func TestPayloadValuesThatYAMLWouldAlterNeedQuotes(t *testing.T) {
 			t.Errorf("%s became %s, %v", value, got, err)
 		}
 
-		jobs, err := Decode("jobs.yaml", strings.NewReader(fmt.Sprintf("{id: a, schedule: manual, payload: [%q]}", value)))
+		read, err := Read("jobs.yaml", strings.NewReader(fmt.Sprintf("{id: a, schedule: manual, payload: [%q]}", value)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		var export bytes.Buffer
-		if err := (&File{Jobs: jobs}).Write(&export, YAML); err != nil {
+		if err := (&File{Jobs: read.Jobs}).Write(&export, YAML); err != nil {
 			t.Fatal(err)
 		}
-		if jobs, err = Decode("export", &export); err != nil || string(jobs[0].Payload.Bytes()) != `["`+value+`"]` {
+		if read, err = Read("export", &export); err != nil || string(read.Jobs[0].Payload.Bytes()) != `["`+value+`"]` {
 			t.Errorf("the quoted %s did not survive an export: %v", value, err)
 		}
 	}
 }
 
 func TestOnlyNumericFieldsAcceptYAMLNumbers(t *testing.T) {
-	jobs, err := Decode("jobs.yaml", strings.NewReader("{id: a, schedule: every 1h, priority: +5, max_runs: 1_000}"))
-	if err != nil || jobs[0].Priority != 5 || jobs[0].MaxRuns != 1000 {
-		t.Errorf("got %+v, %v", jobs, err)
+	read, err := Read("jobs.yaml", strings.NewReader("{id: a, schedule: every 1h, priority: +5, max_runs: 1_000}"))
+	if err != nil || read.Jobs[0].Priority != 5 || read.Jobs[0].MaxRuns != 1000 {
+		t.Errorf("got %+v, %v", read, err)
 	}
 	for _, field := range []string{"description: +1555", "labels: {phone: +1555}"} {
-		_, err := Decode("jobs.yaml", strings.NewReader("{id: a, schedule: manual, "+field+"}"))
+		_, err := Read("jobs.yaml", strings.NewReader("{id: a, schedule: manual, "+field+"}"))
 		if err == nil || !strings.Contains(err.Error(), `quote it: "+1555"`) {
 			t.Errorf("%s: %v", field, err)
 		}
@@ -67,7 +67,7 @@ func TestJSONIsNotAltered(t *testing.T) {
 		`"\ud800 alone"`:        "jobs.json:2: invalid surrogate",
 		"\"caf\xe9\"":           "jobs.json:2: ",
 	} {
-		_, err := Decode("jobs.json", strings.NewReader(`{"id": "a", "schedule": "manual",`+"\n"+`"payload": `+payload+"}"))
+		_, err := Read("jobs.json", strings.NewReader(`{"id": "a", "schedule": "manual",`+"\n"+`"payload": `+payload+"}"))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", payload, err, want)
 		}

@@ -41,7 +41,7 @@ func TestTimingErrors(t *testing.T) {
 		"requires: [b]\nrequires_within: soon":                     `f.yaml:3: job a: requires_within: `,
 		"requires: [b]\nschedule:\n- every 1h\n- every other week": `f.yaml:5: job a: schedule: `,
 	} {
-		_, err := Decode("f.yaml", strings.NewReader("id: a\n"+fields+"\n"))
+		_, err := Read("f.yaml", strings.NewReader("id: a\n"+fields+"\n"))
 		if err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%q: got %v, want only %s", fields, err, want)
 		}

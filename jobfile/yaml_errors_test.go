@@ -37,7 +37,7 @@ func TestYAMLFaults(t *testing.T) {
 		"    schedule:\u00a0every 5m\n":                               "3: this line contains a no-break space or another special space",
 		"    schedule: every 5m\n    payload: !!python/tuple [a]\n":   "4: the tag !!python/tuple is not supported; remove it",
 	} {
-		_, err := Decode("f.yaml", strings.NewReader(head+text))
+		_, err := Read("f.yaml", strings.NewReader(head+text))
 		if err == nil || !strings.HasPrefix(err.Error(), "f.yaml:"+want) {
 			t.Errorf("%s\ngot  %v\nwant f.yaml:%s", text, err, want)
 		}
@@ -66,7 +66,7 @@ func TestYAMLOfOtherPrograms(t *testing.T) {
 // TestShortForms checks that the error for a scalar in place of an object suggests the object.
 func TestShortForms(t *testing.T) {
 	t.Parallel()
-	_, err := Decode("f.yaml", strings.NewReader(`
+	_, err := Read("f.yaml", strings.NewReader(`
 - {id: a, schedule: every 1h, retry: 3, misfire: skip}
 - {id: b, schedule: every 1h, retry: 30s, misfire: often}
 - {id: c, schedule: every 1h, labels: {version: 1.10, on: yes, tier: 2}}
@@ -103,16 +103,16 @@ func TestBrokenJSON(t *testing.T) {
 		"// mine\n{\"id\": \"a\"}":                    "f:1: invalid character '/' at start of value; JSON does not allow comments, so delete the comment",
 		"{\"id\": \"a\",\n\"schedule\": \"every 5m\"": "f:2: unexpected end of JSON input",
 	} {
-		if _, err := Decode("f", strings.NewReader(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if _, err := Read("f", strings.NewReader(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s\ngot  %v\nwant %s", text, err, want)
 		}
 	}
-	_, err := Decode("f.json", strings.NewReader("{\"id\": \"a\",\n}"))
+	_, err := Read("f.json", strings.NewReader("{\"id\": \"a\",\n}"))
 	expect(t, err, "f.json:1: invalid character ',' at start of value; delete the trailing comma")
-	_, err = Decode("f.json", strings.NewReader("[\n{\"id\": \"a\"}, ]"))
+	_, err = Read("f.json", strings.NewReader("[\n{\"id\": \"a\"}, ]"))
 	expect(t, err, "f.json:2: invalid character ',' at start of value; delete the trailing comma")
-	_, err = Decode("f.json", strings.NewReader("{\"id\": \"a\"}\n\nx"))
+	_, err = Read("f.json", strings.NewReader("{\"id\": \"a\"}\n\nx"))
 	expect(t, err, "f.json:3: unexpected data after the first JSON value")
-	_, err = Decode("f.json", strings.NewReader("{\"id\":\n'a'}"))
+	_, err = Read("f.json", strings.NewReader("{\"id\":\n'a'}"))
 	expect(t, err, `f.json:2: invalid character '\'' at start of value; use double quotes for strings`)
 }

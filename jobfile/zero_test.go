@@ -3,12 +3,10 @@ package jobfile
 import (
 	"strings"
 	"testing"
-
-	"github.com/belfry-io/belfry/core"
 )
 
-func decodeFields(fields string) ([]core.Job, error) {
-	return Decode("jobs.yaml", strings.NewReader("{id: j, schedule: every 1h, group: g, "+fields+"}"))
+func decodeFields(fields string) (*File, error) {
+	return Read("jobs.yaml", strings.NewReader("{id: j, schedule: every 1h, group: g, "+fields+"}"))
 }
 
 func TestZeroDoesNotSelectADefault(t *testing.T) {
@@ -30,8 +28,8 @@ func TestZeroDoesNotSelectADefault(t *testing.T) {
 		"retry: {jitter: null, delay: null}, keep: null, max_runs: null":     0,
 		"retry: {max: 0}, timeout: 0s, jitter: 0s, priority: 0, revision: 0": 0,
 	} {
-		if jobs, err := decodeFields(fields); err != nil || jobs[0].Retry.Jitter != want {
-			t.Errorf("%s: got %+v, %v, want the jitter %v", fields, jobs, err, want)
+		if read, err := decodeFields(fields); err != nil || read.Jobs[0].Retry.Jitter != want {
+			t.Errorf("%s: got %+v, %v, want the jitter %v", fields, read, err, want)
 		}
 	}
 }

@@ -85,9 +85,10 @@ func (b *fixture) relay(job core.Job) core.Payload {
 	jobs := []core.Job{status.Job}
 	for _, format := range []jobfile.Format{jobfile.YAML, jobfile.JSON} {
 		var file bytes.Buffer
-		b.noError(jobfile.Encode(&file, jobs, format))
-		jobs, err = jobfile.Decode("jobs."+string(format), &file)
+		b.noError((&jobfile.File{Jobs: jobs}).Write(&file, format))
+		read, err := jobfile.Read("jobs."+string(format), &file)
 		b.noError(err)
+		jobs = read.Jobs
 		b.put(jobs...)
 	}
 	if stored() != version {

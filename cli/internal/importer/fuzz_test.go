@@ -42,9 +42,12 @@ func FuzzFiles(f *testing.F) {
 			if err := result.Write(&out); err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			jobs, err := jobfile.Decode("jobs.yaml", bytes.NewReader(out.Bytes()))
-			if n, _ := result.Count(); err != nil || n != len(jobs) {
-				t.Fatalf("%s: %d of %d jobs are read (%v) from\n%s", name, len(jobs), n, err, out.String())
+			read, err := jobfile.Read("jobs.yaml", bytes.NewReader(out.Bytes()))
+			if err != nil {
+				t.Fatalf("%s: %v in\n%s", name, err, out.String())
+			}
+			if n, _ := result.Count(); n != len(read.Jobs) {
+				t.Fatalf("%s: %d of %d jobs are read from\n%s", name, len(read.Jobs), n, out.String())
 			}
 		}
 	})

@@ -77,12 +77,12 @@ func checkGolden(t *testing.T, name string, result *Result) {
 	if got.String() != string(want) {
 		t.Errorf("%s has\n%s\ngot\n%s", name, want, got.String())
 	}
-	jobs, err := jobfile.Decode(name, &got)
+	read, err := jobfile.Read(name, &got)
 	if err != nil {
-		t.Error(err)
+		t.Fatal(err)
 	}
-	if n, _ := result.Count(); n != len(jobs) {
-		t.Errorf("%d jobs are read, want %d", len(jobs), n)
+	if n, _ := result.Count(); n != len(read.Jobs) {
+		t.Errorf("%d jobs are read, want %d", len(read.Jobs), n)
 	}
 }
 

@@ -22,9 +22,9 @@ func TestExportOmitsTasks(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		exported, warnings := exportTasks(t, func() { time.Sleep(time.Minute) })
-		jobs, err := jobfile.Decode("export", exported)
-		if err != nil || len(jobs) != 1 || jobs[0].ID != "template" || warnings != "" {
-			t.Errorf("the export has the jobs %v, the error %v and the warnings %q", jobs, err, warnings)
+		read, err := jobfile.Read("export", exported)
+		if err != nil || len(read.Jobs) != 1 || read.Jobs[0].ID != "template" || warnings != "" {
+			t.Errorf("the export has the content %v, the error %v and the warnings %q", read, err, warnings)
 		}
 	})
 }
