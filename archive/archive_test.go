@@ -184,7 +184,8 @@ func TestHeavy_LogReadsBack(t *testing.T) {
 
 func TestHeavy_OutageLeavesAGapAndFailsNoRun(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		f := startPod(t, WriterOptions{SpoolSize: 2 << 20})
+		f := startPod(t, WriterOptions{})
+		f.w.queue.spool.limit = 2 << 20
 		f.disk.down.Store(true)
 		f.run(t, "print")
 		time.Sleep(time.Minute)

@@ -19,25 +19,24 @@ import (
 
 // Defaults of [WriterOptions].
 const (
-	DefaultMaxAge    = 90 * 24 * time.Hour
-	DefaultMaxSize   = 10_000_000_000
-	DefaultSpoolSize = 1 << 30
+	DefaultMaxAge  = 90 * 24 * time.Hour
+	DefaultMaxSize = 10_000_000_000
 )
 
 const (
 	flushInterval = 2 * time.Second
 	maxBackoff    = 10 * time.Second
 	leaveTimeout  = 2 * time.Second // for a closing writer's last report
+	spoolSize     = 1 << 30         // bytes of waiting output above which output is dropped
 )
 
 // WriterOptions configures a [Writer]. The zero value of each field selects its default.
 type WriterOptions struct {
-	MaxAge    time.Duration // age at which logs, outcomes and entries expire; default: 90 days
-	MaxSize   int64         // bytes of disk or bucket space above which the oldest objects expire; default: 10 GB
-	SpoolDir  string        // directory for output that waits for the archive; default: [os.TempDir]
-	SpoolSize int64         // bytes of waiting output above which output is dropped; default: 1 GiB
-	Host      string        // name under which a directory is published; default: the host name
-	Logger    *slog.Logger  // default: slog.Default()
+	MaxAge   time.Duration // age at which logs, outcomes and entries expire; default: 90 days
+	MaxSize  int64         // bytes of disk or bucket space above which the oldest objects expire; default: 10 GB
+	SpoolDir string        // directory for up to 1 GiB of output that waits for the archive; default: [os.TempDir]
+	Host     string        // name under which a directory is published; default: the host name
+	Logger   *slog.Logger  // default: slog.Default()
 
 	// Dashboard is the base URL of a dashboard on this machine. Machines that cannot read the directory
 	// link to it. It is ignored unless [CheckDashboard] accepts it.
@@ -92,7 +91,7 @@ func NewWriter(a *Archive, opts *WriterOptions) *Writer {
 		limits:  limits,
 		id:      rand.Text()[:12],
 		queue: uploadQueue{
-			spool:     spool{dir: o.SpoolDir, limit: cmp.Or(o.SpoolSize, DefaultSpoolSize)},
+			spool:     spool{dir: o.SpoolDir, limit: spoolSize},
 			maxWeight: min(uploadWeight, limits.segmentWeight()),
 			filling:   map[time.Time]*upload{},
 		},
