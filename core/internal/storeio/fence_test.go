@@ -67,3 +67,19 @@ func TestCachedMoveExpiresDuringASuspension(t *testing.T) {
 		}
 	})
 }
+
+func TestCreationIsUncertainOnceTheFormatIsNewer(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		store := memory.New()
+		newer := core.Op{Old: core.Record{Key: keyspace.MetaKey}, New: core.Record{State: []byte(`{"format":3,"stripes":64}`)}}
+		if applied, err := store.Apply(t.Context(), []core.Op{newer}); err != nil || applied.Results[0].Err != nil {
+			t.Fatal(applied, err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		err := storeio.NewClient(store, clock.New(nil), false).ConfirmCreation(ctx)
+		if !errors.Is(err, core.ErrFormat) || !errors.Is(err, core.ErrUncertain) || ctx.Err() != nil {
+			t.Errorf("got %v, want ErrFormat and ErrUncertain before the deadline", err)
+		}
+	})
+}

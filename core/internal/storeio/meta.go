@@ -164,7 +164,7 @@ func (c *Client) SettingsWithin(ctx context.Context, age time.Duration) (meta.Se
 func (c *Client) SettingsAfterWrite(ctx context.Context) (settings meta.Settings, err error) {
 	for range ctxtime.Backoff(ctx, 10*time.Millisecond, time.Second) {
 		settings, err = c.SettingsWithin(ctx, moveTrust)
-		if err == nil || errors.Is(err, errs.ErrClosed) {
+		if err == nil || errors.Is(err, errs.ErrClosed) || errors.Is(err, errs.ErrFormat) {
 			break
 		}
 	}
