@@ -171,10 +171,7 @@ func (s *stepper) applyEvent(event *Event) bool {
 		s.returnRun(event.Claim)
 	case EventFence:
 		s.effects.Changed = true
-	case EventWake:
-		if len(s.state.Rollouts) > 0 && s.claimedRuns() == 0 {
-			s.effects.Changed = true
-		}
+	case EventWake: // every step applies the rules that depend on the time
 	case EventDeliveryAck:
 		s.acknowledge(event.Ack)
 	case EventSkipPassed:
