@@ -171,7 +171,7 @@ func (s *Scheduler) Epoch() string {
 // Before ctx is done, Run returns only with one of these errors:
 //   - [ErrClosed] if the store is closed.
 //   - [ErrFormat] if the store has a newer format than this version supports. If the format changes
-//     later, the pod stops claiming at once, and shuts down.
+//     later, the pod stops claiming as soon as it reads the change, and shuts down.
 //   - [ErrConflict] if a pod older than version 0.6.0 is running when Run begins.
 //
 // If the store is emptied or rolled back, Run does not return. Instead, the pod stops claiming
