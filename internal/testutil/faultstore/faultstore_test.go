@@ -127,5 +127,6 @@ func TestWrapKeepsTheOptionalInterfaces(t *testing.T) {
 	}()
 	Wrap(struct {
 		core.Store
+		core.DueSampler
 	}{})
 }
