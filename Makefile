@@ -109,8 +109,7 @@ MAIN = $(call tested,./backend/... ./core/...)
 
 # Goroutines share data in these packages. With RACE=1, their usual tests run with the race detector.
 # The release tier runs all other tests with it.
-CONCURRENT := $(BACKENDS) ./backend/memory ./backend/raft/internal/fsm ./backend/raft/internal/storage ./backend/raft/internal/transport \
-	./core ./core/internal/duty ./core/internal/pod ./core/internal/runner ./core/internal/storeio ./archive ./notify ./web
+CONCURRENT := $(BACKENDS) ./backend/memory ./core ./core/internal/pod ./core/internal/runner ./core/internal/storeio ./archive ./notify ./web
 RACED := $(if $(RACE),$(CONCURRENT))
 
 # usual-tests PACKAGES runs each usual test of the packages once.
@@ -119,6 +118,10 @@ $(if $(RACE),@./setup.sh --race)
 $(if $(RACE),@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 -race $(filter $(RACED),$(1)))
 @$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 $(filter-out $(RACED),$(1))
 endef
+
+.PHONY: race-build
+race-build: ## compile the concurrent packages with the race detector, so that parallel test runs share the result
+	go build -race $(CONCURRENT)
 
 .PHONY: short
 short: ## the usual tests that need no server
@@ -135,7 +138,7 @@ test-others: setup $(GOTESTSUM) ## CI tier: the other packages of the root modul
 	$(call usual-tests,$(filter-out $(MAIN),$(call tested,./...)))
 
 .PHONY: test-system
-test-system: setup $(GOTESTSUM) ## CI tier: the module test, such as the manual's examples, the browser and the stored data of all releases
+test-system: setup $(GOTESTSUM) ## CI tier: the module test, such as the manual's examples, the browser and the stored data of the latest release
 	@$(test-env); cd test; $(RUN_TESTS) $(USUAL_TESTS) -p 2 ./...
 
 .PHONY: test-release
@@ -266,6 +269,10 @@ simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft cluster
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
 	go test -tags belfrysim -vet=off $(HANG_TIMEOUT) ./core/... -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$'
 	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
+
+.PHONY: test-scenarios
+test-scenarios: ## release tier: the simulations' long scenarios
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim $(RELEASE_TIER) -skip '^TestRelease_Broken' -seeds=8
 
 .PHONY: soak
 soak: ## simulate 1,000 clusters of each kind with long faults; takes about two hours

@@ -42,7 +42,7 @@ func (c *cluster) measure(w workload) cost {
 	return cost{float64(c.calls.Load()), float64(c.bytes.Load())}.per(seconds)
 }
 
-func TestCost(t *testing.T) {
+func TestRelease_Cost(t *testing.T) {
 	forEachSize(t, func(t *testing.T, c *cluster) {
 		idle := c.measure(workload{})
 		each := idle.per(len(c.pods))

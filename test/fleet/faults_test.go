@@ -118,7 +118,7 @@ func (c *cluster) replacePods(period time.Duration) {
 	}
 }
 
-func TestRollingRestart(t *testing.T) {
+func TestRelease_RollingRestart(t *testing.T) {
 	withCluster(t, largeFleet, func(_ *testing.T, c *cluster) {
 		const period = largeFleet / 2 * time.Second
 		c.listings.Store(0)
@@ -197,7 +197,7 @@ func TestTasksRunWithoutNotifications(t *testing.T) {
 }
 
 // The next rank must find the jobs of an unreachable pod sooner than its next sweep of all stripes.
-func TestJobsOfAnUnreachablePodAreTakenOver(t *testing.T) {
+func TestRelease_JobsOfAnUnreachablePodAreTakenOver(t *testing.T) {
 	withCluster(t, 3*largeFleet, func(t *testing.T, c *cluster) {
 		const jobs = 300
 		at := time.Now().Add(3 * time.Second)

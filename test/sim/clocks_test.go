@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-io/belfry/internal/base/percentile"
 )
 
-// TestWrongClocks skews the clocks of two of six pods, one forward and one backward, on a store
+// TestRelease_WrongClocks skews the clocks of two of six pods, one forward and one backward, on a store
 // without a clock. With a small skew the two pods follow the other pods' clocks. With a large skew
 // they must not claim.
 //
@@ -21,7 +21,7 @@ import (
 // and that no accurate clock is reported ("named"). The test also checks that the other pods are
 // not delayed and that they warn about both skewed clocks. A pod with a skewed clock warns only
 // about its own.
-func TestWrongClocks(t *testing.T) {
+func TestRelease_WrongClocks(t *testing.T) {
 	if err := core.BreakRule(""); err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestWrongClocks(t *testing.T) {
 	}
 }
 
-// wrongClocks holds the parameters and results of one case of TestWrongClocks.
+// wrongClocks holds the parameters and results of one case of TestRelease_WrongClocks.
 type wrongClocks struct {
 	by     time.Duration
 	push   bool

@@ -79,13 +79,13 @@ func TestStall(t *testing.T) {
 // normal operation and after pods die.
 const maxConflictRatio = 0.005
 
-// TestOnePodTriesAtATime checks that only one pod at a time tries to claim a dead pod's triggers. A
+// TestRelease_OnePodTriesAtATime checks that only one pod at a time tries to claim a dead pod's triggers. A
 // failed claim costs the store as much as a successful one, at a time when the store is already
 // behind. The test then disables that rule (R13), so that any pod claims overdue triggers after one
 // grace period, and checks that conflicts increase.
 //
 // Without the rule, conflicts increase in only some of the seeds. The test therefore looks for one such seed.
-func TestOnePodTriesAtATime(t *testing.T) {
+func TestRelease_OnePodTriesAtATime(t *testing.T) {
 	defer func() { _ = core.BreakRule("") }()
 	run := func(rule string, seed uint64) Totals {
 		if err := core.BreakRule(rule); err != nil {
