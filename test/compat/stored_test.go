@@ -192,6 +192,12 @@ func (f *fixture) checkTransferred(operations ...string) {
 	}
 	f.Views[auditView] = append(added, f.Views[auditView].([]any)...)
 	f.expectViews(f.bin, f.Views, slices.Concat(changing, notTransferred)...)
+	for _, id := range f.skipped {
+		if counts, _ := f.field(f.bin, "job get "+id, "counts").(map[string]any); counts["skipped_misfire"] == 0.0 || counts["pending"] != 0.0 {
+			f.t.Errorf("job %s has the counts %v, want only skipped fire times", id, counts)
+		}
+		f.do(f.bin, "job pause "+id) // its next fire time can fall into this test
+	}
 	f.prepare()
 	f.run()
 }
@@ -235,7 +241,7 @@ func (f *fixture) checkMigration() {
 		f.scenario = f.loadRedis("from")
 		f.do(f.bin, "migrate --abandon --yes")
 		if slices.Contains(f.Parts, "lanes") { // the other store may have run the fire times that have passed
-			f.skipped = []string{"late-poll", "late-union"}
+			f.skipped = []string{"late-poll", "late-union", "typed"}
 		}
 		for _, id := range f.skipped {
 			delete(f.listed("job list", id), "counts")
