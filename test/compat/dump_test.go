@@ -118,16 +118,16 @@ func (x *scenario) dumpEtcd(e *etcdtest.Cluster) dump {
 	var d dump
 	leases := map[int64]bool{0: true}
 	for _, kv := range all.Kvs {
-		if !leases[kv.Lease] {
-			leases[kv.Lease] = true
-			lease, err := c.TimeToLive(ctx, clientv3.LeaseID(kv.Lease))
+		if !leases[kv.GetLease()] {
+			leases[kv.GetLease()] = true
+			lease, err := c.TimeToLive(ctx, clientv3.LeaseID(kv.GetLease()))
 			x.check(err)
-			d = append(d, []string{"lease", fmt.Sprint(kv.Lease), fmt.Sprint(lease.GrantedTTL)})
+			d = append(d, []string{"lease", fmt.Sprint(kv.GetLease()), fmt.Sprint(lease.GrantedTTL)})
 		}
-		if kv.CreateRevision != kv.ModRevision {
-			d = append(d, []string{"put", fmt.Sprint(kv.CreateRevision), string(kv.Key), "", "0"})
+		if kv.GetCreateRevision() != kv.GetModRevision() {
+			d = append(d, []string{"put", fmt.Sprint(kv.GetCreateRevision()), string(kv.GetKey()), "", "0"})
 		}
-		d = append(d, []string{"put", fmt.Sprint(kv.ModRevision), string(kv.Key), string(kv.Value), fmt.Sprint(kv.Lease)})
+		d = append(d, []string{"put", fmt.Sprint(kv.GetModRevision()), string(kv.GetKey()), string(kv.GetValue()), fmt.Sprint(kv.GetLease())})
 	}
 	return d
 }
