@@ -18,7 +18,7 @@ import (
 var breaks = []string{
 	"literal_body", "literal_stdin", "unrestricted_params", "warning", "pod --strict", "job import --strict", "import timer --union",
 	"upgrade undo", "core.Upgrader", "ignored_by", "outdated",
-	"pod --leader",
+	"pod --leader", "web.Metrics", "web.NewMetrics",
 }
 
 // isDeliberate reports whether an entry of [breaks] covers a name or a command line.
