@@ -100,7 +100,10 @@ func firstWorkload(of []summary) figure.Workload {
 // concurrency and durations, so that their results can share a row.
 func likeFirst(of []summary) []summary {
 	essence := func(w figure.Workload) figure.Workload {
-		w.Concurrency, w.WarmupSeconds, w.WindowSeconds, w.IdleSeconds = 0, 0, 0, 0
+		w.Concurrency = 0
+		w.WarmupSeconds = 0
+		w.WindowSeconds = 0
+		w.IdleSeconds = 0
 		return w
 	}
 	return filter(of, func(s summary) bool { return essence(s.workload) == essence(of[0].workload) })

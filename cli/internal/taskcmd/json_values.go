@@ -33,7 +33,8 @@ type valueReader struct {
 func newValueReader(text io.Reader) *valueReader {
 	r := &valueReader{text: text}
 	r.decoder = jsontext.NewDecoder(r, jsontext.AllowDuplicateNames(true)) // decodeTask names the duplicate
-	if r.array = r.decoder.PeekKind() == jsontext.KindBeginArray; r.array {
+	r.array = r.decoder.PeekKind() == jsontext.KindBeginArray
+	if r.array {
 		_, _ = r.decoder.ReadToken() // the bracket
 	}
 	return r
@@ -46,7 +47,8 @@ func (r *valueReader) Read(p []byte) (int, error) {
 	}
 	n, err := r.text.Read(p)
 	r.lines += countLines(p[:n])
-	if r.size += int64(n); r.size > maxTaskFile {
+	r.size += int64(n)
+	if r.size > maxTaskFile {
 		err = &textfile.TooLargeError{Limit: maxTaskFile}
 	}
 	if err != nil && !errors.Is(err, io.EOF) {

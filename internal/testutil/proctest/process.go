@@ -46,7 +46,10 @@ func (p *Process) BeginServer(cmd *exec.Cmd, dir string) error {
 	if err != nil {
 		return err
 	}
-	p.started, p.main, p.Expected, p.Paused = started, cmd.Process, false, false
+	p.started = started
+	p.main = cmd.Process
+	p.Expected = false
+	p.Paused = false
 	return nil
 }
 
