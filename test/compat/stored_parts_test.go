@@ -265,6 +265,7 @@ func (f *fixture) continueLanes() {
 		}
 		return all
 	}
+	f.do(f.bin, "job pause typed") // or the update would write the misfires of this hourly job
 	before := versions()
 	f.do(f.bin, `job update typed --payload {"message":"a&b"}
 		job update orders --handler exec
