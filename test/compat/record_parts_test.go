@@ -238,7 +238,7 @@ func (r *recorder) fillLanes() {
   - {id: late-union, schedule: [cron `+soon+` * * * UTC, cron 0 3 1 1 * UTC], max_runs: 1, handler: exec, payload: {argv: [sh, DIR/program]}}
 `)
 	r.do(r.bin, `job import late.yaml
-		job add typed --every 1h --handler log --payload {"message":"a&b"}
+		job add typed --cron "`+soon+` * * *" --tz UTC --handler log --payload {"message":"a&b"}
 		`+laneTasks)
 }
 

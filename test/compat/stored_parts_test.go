@@ -31,7 +31,12 @@ var storedParts = map[string]storedPart{
 		adapt:   func(f *fixture) { f.listed("job list", "z")["schedule"] = "cron 0 12 * * * * UTC" }, // stored with "?"
 		prepare: (*fixture).importLapsedSchedule,
 	},
-	"features":        {prepare: (*fixture).editExcluded, runs: "down down waiter cleanup", then: (*podRun).useFeatures},
+	"features": {
+		adapt:   (*fixture).omitRemainingDates,
+		prepare: (*fixture).editExcluded,
+		runs:    "down down waiter cleanup",
+		then:    (*podRun).useFeatures,
+	},
 	"secrets":         {runs: "secret"},
 	"secret-tasks":    {runs: "exec~secret"},
 	"literal-secrets": {runs: "literal exec~literal"},
@@ -144,6 +149,18 @@ func (f *fixture) importLapsedSchedule() {
 	f.write("jobs.yaml", `jobs: [{id: z, schedule: "cron 0 12 * * ? * UTC", handler: log}]`)
 	if a := f.must(f.bin, "job import jobs.yaml"); !strings.Contains(a.out, "same") {
 		f.t.Errorf("the import did not report the job as unchanged: %s%s", a.out, a.errors)
+	}
+}
+
+// omitRemainingDates removes the summary of the calendar "shutdowns", which counts only the dates from
+// today on. The view "calendar get shutdowns" has all of its dates.
+func (f *fixture) omitRemainingDates() {
+	for _, row := range f.Views["calendar list"].([]any) {
+		if row := row.(map[string]any); row["name"] == "shutdowns" {
+			delete(row, "days")
+			delete(row, "next")
+			delete(row, "last")
+		}
 	}
 }
 
@@ -265,7 +282,7 @@ func (f *fixture) continueLanes() {
 		}
 		return all
 	}
-	f.do(f.bin, "job pause typed") // or the update would write the misfires of this hourly job
+	f.do(f.bin, "job pause typed") // the job is overdue, so any request would also write its misfires
 	before := versions()
 	f.do(f.bin, `job update typed --payload {"message":"a&b"}
 		job update orders --handler exec
