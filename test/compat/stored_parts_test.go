@@ -303,16 +303,22 @@ func (f *fixture) continueLanes() {
 }
 
 // expectLaneOrder checks that the stored ordered tasks ran in order, and before the new one. The times in
-// a lane wrap, so a new task can pass the stored ones in the last two days of each cycle (R28).
+// a lane wrap (R28). From maxAge to the end of each cycle, the stored tasks appear to be due after the
+// new one, and while they are passing maxAge, they have no order.
 func (r *podRun) expectLaneOrder() {
-	const cycle, ordered = time.Millisecond << 32, 47 * 24 * time.Hour
+	const (
+		cycle  = time.Millisecond << 32
+		maxAge = 48 * 24 * time.Hour
+		margin = time.Hour // longer than this test
+	)
 	due, err := time.Parse(time.RFC3339, r.listed("task list", "exec~one")["next"].(string))
 	r.check(err)
-	want := []string{"exec~one", "exec~two", "exec~three"}
-	if time.Since(due)%cycle < ordered {
-		want = append(want, "exec~four")
+	switch earlier := (time.Since(due) - margin) % cycle; {
+	case earlier+margin < maxAge:
+		r.expectOrder("exec~one", "exec~two", "exec~three", "exec~four")
+	case earlier > maxAge:
+		r.expectOrder("exec~one", "exec~two", "exec~three")
 	}
-	r.expectOrder(want...)
 }
 
 // openProblems has a value in every field of format 1.
