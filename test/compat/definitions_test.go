@@ -13,6 +13,7 @@ func testUnchangedDefinitions(t *testing.T, first, second string) {
 	x := newScenario(t, redisStore(t))
 	x.importLaneJobs(first)
 	x.do(first, `job add typed --every 1h --handler log --payload {"message":"a&b"}`)
+	x.do(first, "job pause poll\njob pause union\njob pause typed") // any request would also write their misfires
 	spaced := core.Bytes([]byte(`{"message": "a&b"}`))
 	x.check(x.scheduler().Put(t.Context(), core.Job{ID: "bytes", Handler: "log", Schedule: core.Manual(), Payload: spaced}))
 
