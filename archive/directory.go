@@ -49,7 +49,7 @@ func writeFile(name string, data []byte) error {
 		return err
 	}
 	temp := name + tempMark + rand.Text()[:8]
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640) // the pod's group may read the archive
 	if err != nil {
 		return err
 	}

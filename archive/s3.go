@@ -126,7 +126,7 @@ func (*bucket) blockSize() int64 { return 0 }
 func (b *bucket) put(ctx context.Context, key string, data []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	sum := md5.Sum(data)
+	sum := md5.Sum(data) // S3 defines the checksum; the client would allocate a buffer to compute it
 	info, err := minio.Core{Client: b.client}.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), int64(len(data)),
 		base64.StdEncoding.EncodeToString(sum[:]), "", minio.PutObjectOptions{ContentType: "application/zstd", DisableContentSha256: true})
 	if info.VersionID != "" && info.VersionID != "null" {

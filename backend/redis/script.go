@@ -39,7 +39,7 @@ var rereadSessionsText string
 type script struct{ text, sha string }
 
 func newScript(text string) script {
-	sum := sha1.Sum([]byte(text))
+	sum := sha1.Sum([]byte(text)) // Redis identifies scripts by their SHA-1
 	return script{text: text, sha: hex.EncodeToString(sum[:])}
 }
 

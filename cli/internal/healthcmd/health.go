@@ -85,7 +85,7 @@ func get(ctx context.Context, address string) (status int, text string, err erro
 	// machine.
 	client := http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
-		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true},
+		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // the request has no secret, and a certificate rarely names the loopback address
 	}}
 	resp, err := client.Do(req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {

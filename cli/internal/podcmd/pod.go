@@ -108,7 +108,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	if plan.evidence != "" {
-		if err := os.MkdirAll(plan.evidence, 0o755); err != nil {
+		if err := os.MkdirAll(plan.evidence, 0o755); err != nil { // other users must be able to read the execution log
 			return cmdutil.Usagef("--evidence: %w; use a writable directory", err)
 		}
 	}

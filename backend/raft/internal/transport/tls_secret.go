@@ -112,7 +112,7 @@ func (k keyring) clientConfig() *tls.Config {
 	var common *secretKey // TLS 1.3 verifies the server before it chooses the client's certificate
 	c := &tls.Config{
 		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
-		InsecureSkipVerify: true,
+		InsecureSkipVerify: true, // VerifyConnection pins the public key instead
 		VerifyConnection: func(cs tls.ConnectionState) (err error) {
 			common, err = k.peerKey(&cs)
 			return err
