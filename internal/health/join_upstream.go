@@ -100,8 +100,8 @@ func nextRetry(j *core.JobStatus) time.Time {
 	var earliest time.Time
 	for i := range j.Pending {
 		r := &j.Pending[i]
-		if explain.IsWaiting(r) && r.Attempt > 1 && !explain.IsSnoozed(r) && (earliest.IsZero() || r.At.Before(earliest)) {
-			earliest = r.At
+		if explain.IsWaiting(r) && r.Attempt > 1 && !explain.IsSnoozed(r) {
+			earliest = explain.Earliest(earliest, r.At)
 		}
 	}
 	return earliest

@@ -16,8 +16,8 @@ func (f *Facts) locateInHistory() {
 		switch {
 		case t.Before(f.fire):
 			f.before = explain.Later(f.before, t)
-		case t.After(f.fire) && (f.after.IsZero() || t.Before(f.after)):
-			f.after = t
+		case t.After(f.fire):
+			f.after = explain.Earliest(f.after, t)
 		}
 	}
 	consider(f.job.Next)

@@ -135,8 +135,8 @@ func firstStoredFire(job *core.JobStatus, first time.Time) time.Time {
 	earliest, schedule := job.Next, job.Schedule.For(job.ID)
 	include := func(fire time.Time) {
 		scheduled := !fire.Before(first) && schedule.Next(fire.Add(-time.Microsecond)).Equal(fire)
-		if scheduled && (earliest.IsZero() || fire.Before(earliest)) {
-			earliest = fire
+		if scheduled {
+			earliest = explain.Earliest(earliest, fire)
 		}
 	}
 	for i := range job.Pending {
