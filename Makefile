@@ -267,7 +267,7 @@ simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft cluster
 
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
-	go test -tags belfrysim -vet=off $(HANG_TIMEOUT) ./core/... -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$'
+	go test -tags belfrysim -vet=off $(HANG_TIMEOUT) ./core/internal/step ./core/internal/dispatch -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$' | $(FAIL_WITHOUT_TESTS)
 	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
 
 .PHONY: test-scenarios
