@@ -25,8 +25,8 @@ func TestRelease_HoldFormKeepsStrictness(t *testing.T) {
 	v.checkScriptErrors()
 }
 
-// TestRelease_FailureCountsThatAreLowerBounds renders responses with values that only a state without a streak or a full
-// incident log produces.
+// TestRelease_FailureCountsThatAreLowerBounds renders responses with values that occur only if the
+// incident log is full, or if a job's state has no failure streak.
 func TestRelease_FailureCountsThatAreLowerBounds(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})

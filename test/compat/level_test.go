@@ -13,7 +13,7 @@ import (
 // tasks. The pods move a backlog into the group index meanwhile.
 func testFinishUpgrade(t *testing.T, s store, released, current string) {
 	x := newScenario(t, s)
-	want := x.enqueueGroups(released, "held", 3000) // more than one step moves
+	want := x.enqueueGroups(released, "held", 3000) // more entries than one script call moves
 	x.do(released, "maintenance hold --queue held --reason backlog")
 	p := x.startProducer(current)
 	p.await(20)

@@ -64,7 +64,8 @@ func (x *scenario) views(bin string, texts map[string]string) map[string]any {
 	for line, text := range texts {
 		waitfor.Success(x.t, "belfry "+line+" shows "+text, func() error {
 			a := x.must(bin, line+" -o json")
-			if views[line] = a.json(x.t); !strings.Contains(a.out, text) {
+			views[line] = a.json(x.t)
+			if !strings.Contains(a.out, text) {
 				return fmt.Errorf("it shows %s", a.out)
 			}
 			return nil

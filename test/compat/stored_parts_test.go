@@ -313,10 +313,11 @@ func (r *podRun) expectLaneOrder() {
 	)
 	due, err := time.Parse(time.RFC3339, r.listed("task list", "exec~one")["next"].(string))
 	r.check(err)
-	switch earlier := (time.Since(due) - margin) % cycle; {
-	case earlier+margin < maxAge:
+	minAge := (time.Since(due) - margin) % cycle // the tasks' age in their cycle, before the test began
+	switch {
+	case minAge+margin < maxAge:
 		r.expectOrder("exec~one", "exec~two", "exec~three", "exec~four")
-	case earlier > maxAge:
+	case minAge > maxAge:
 		r.expectOrder("exec~one", "exec~two", "exec~three")
 	}
 }

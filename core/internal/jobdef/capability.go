@@ -55,6 +55,7 @@ func variants(handler string, ofJobs bool) iter.Seq[string] {
 	}
 }
 
+// httpOptionsHandler is a pseudo-handler; see WithCapabilities.
 const httpOptionsHandler = "http response options"
 
 // WithCapabilities returns a pod's handlers, followed by the pseudo-handlers without which a pod of

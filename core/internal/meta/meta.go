@@ -33,7 +33,7 @@ const (
 var ErrNewerStore = fmt.Errorf("%w; upgrade belfry", errs.ErrFormat)
 
 // CurrentLevel returns the number that "belfry upgrade" compares with LatestFormat. Formats 1 and 2
-// differ only in the move, so Level stands for them.
+// only show whether the store is migrating, so it returns the field Level for them.
 func (s *Settings) CurrentLevel() int {
 	if s.Format > MigratingFormat {
 		return s.Format

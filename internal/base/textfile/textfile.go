@@ -74,7 +74,8 @@ func Check(text []byte) *NoTextError {
 	}
 	number := 0
 	for line := range bytes.Lines(text) {
-		if number++; !utf8.Valid(line) {
+		number++
+		if !utf8.Valid(line) {
 			return &NoTextError{Line: number, Problem: "is not UTF-8", Remedy: "save the file as UTF-8"}
 		}
 	}
