@@ -2,7 +2,7 @@
 --
 -- KEYS  1 epoch hash, 2 group index, 3.. the striped indexes
 -- ARGV  1 the lowest score of a group entry; 2 the most entries to move
--- Reply 1 if entries may be left to move, or else 0
+-- Reply OK
 
 local call, left = redis.call, tonumber(ARGV[2])
 local n = call('HGET', KEYS[1], 'n')
@@ -17,7 +17,7 @@ for i = 3, #KEYS do
     call('ZREM', KEYS[i], part[j])
   end
   left = left - #part / 2
-  if left == 0 then return 1 end
+  if left == 0 then return 'OK' end
 end
 call('HSET', KEYS[1], 'gathered', n)
-return 0
+return 'OK'
