@@ -205,7 +205,7 @@ func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 	for range ctxtime.Backoff(ctx, time.Second, time.Second) {
 		n, err := s.client.Initialize(ctx)
 		if err == nil {
-			err = s.checkPeers(ctx)
+			err = s.checkPeers(ctx, func() {})
 		}
 		_, olderPods := errors.AsType[olderPodsError](err)
 		switch {

@@ -78,7 +78,8 @@ type SyncResult struct {
 // Sync returns [ErrInvalid] and changes no job if the list is empty, repeats an ID or contains an
 // invalid job. It does the same if the store rejects a job, because the job's calendar does not exist
 // or the job belongs to another set or job file. If a job is rejected only after that check, Sync
-// stores the other jobs, removes no job, and returns both a result and an error.
+// stores the other jobs, removes no job, and returns both a result and an error. Before Run, Sync
+// returns [ErrConflict] and changes no job if a pod older than version 0.6.0 is running.
 //
 // Sync adopts a job that has no source, such as one that [Scheduler.Put] has stored or overwritten.
 //

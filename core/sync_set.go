@@ -78,7 +78,13 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 	defer idle.Stop()
 
 	a := syncAttempt{jobSet: set, declaration: d, progressed: func() { idle.Reset(d.opts.Timeout) }}
-	err := a.run(ctx)
+	var err error
+	if set.scheduler.pod.Load() == nil { // a pod that Run will refuse must change no job
+		err = set.scheduler.checkPeers(ctx, a.progressed)
+	}
+	if err == nil {
+		err = a.run(ctx)
+	}
 	for errors.Is(err, errOvertaken) {
 		err = a.run(ctx)
 	}

@@ -67,8 +67,8 @@ func (s *Scheduler) FinishUpgrade(ctx context.Context) error {
 }
 
 // checkPeers returns an [olderPodsError] if a pod is running that this version cannot work with.
-func (s *Scheduler) checkPeers(ctx context.Context) error {
-	pods, err := fleet.UnsupportedPods(ctx, s.store, s.clock)
+func (s *Scheduler) checkPeers(ctx context.Context, progressed func()) error {
+	pods, err := fleet.UnsupportedPods(ctx, s.store, s.clock, progressed)
 	if len(pods) == 0 {
 		return err
 	}

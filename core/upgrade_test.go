@@ -106,6 +106,25 @@ func TestPodRefusesToStartBesideAnUnsupportedPod(t *testing.T) {
 	})
 }
 
+func TestRefusedPodChangesNoJob(t *testing.T) {
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		kill := simulatePod(c, "ancient", heartbeat050)
+		jobs := []core.Job{{ID: "report", Handler: "work", Schedule: core.Every(time.Hour)}}
+		opts := &core.SyncOptions{Timeout: 2 * time.Second} // shorter than the wait for a killed pod's heartbeat
+		if _, err := c.Client().Sync(t.Context(), "app", jobs, opts); !errors.Is(err, core.ErrConflict) {
+			t.Errorf("Sync returned %v", err)
+		}
+		if _, err := c.Client().Job(t.Context(), "report"); !errors.Is(err, core.ErrNotFound) {
+			t.Errorf("after the refusal, Job returned %v", err)
+		}
+
+		kill()
+		if r, err := c.Client().Sync(t.Context(), "app", jobs, opts); err != nil || len(r.Jobs) != 1 {
+			t.Errorf("beside a killed pod, Sync returned %+v, %v", r, err)
+		}
+	})
+}
+
 func TestPodExitsWhenTheFormatBecomesNewer(t *testing.T) {
 	work := func(context.Context, core.Run) error { bubble.Sleep(10 * time.Second); return nil }
 	clustertest.WithPods(t, 1, work, func(t *testing.T, c *clustertest.Cluster) {

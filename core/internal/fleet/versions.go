@@ -39,8 +39,8 @@ const maxSilence = 10 * HeartbeatInterval
 
 // UnsupportedPods returns the sorted names of the running pods that are older than version 0.6.0. The
 // session of a killed pod stays open until another pod ends it, so a pod counts as running only once
-// it is seen to send a heartbeat.
-func UnsupportedPods(ctx context.Context, store storeio.Store, clk *clock.Clock) ([]string, error) {
+// it is seen to send a heartbeat. While it waits for one, it calls progressed after each response.
+func UnsupportedPods(ctx context.Context, store storeio.Store, clk *clock.Clock, progressed func()) ([]string, error) {
 	type sighting struct {
 		beat uint64
 		at   time.Duration
@@ -70,6 +70,7 @@ func UnsupportedPods(ctx context.Context, store storeio.Store, clk *clock.Clock)
 			slices.Sort(running)
 			return running, nil
 		}
+		progressed()
 	}
 	return nil, ctx.Err()
 }
