@@ -33,7 +33,7 @@ stopped, or if they run a version of belfry that has no adopt command.
 
   belfry adopt
   belfry adopt --backend redis://localhost:6379/0 --force`,
-		Flags:  cmdutil.JoinFlags([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "resume scheduling from the store's current data, even if no pod has detected data loss"}}, cmdutil.GlobalFlags()),
+		Flags:  cmdutil.WithGlobalFlags(&cli.BoolFlag{Name: "force", Usage: "resume scheduling from the store's current data, even if no pod has detected data loss"}),
 		Action: env.Action(runAdopt),
 	}
 }

@@ -66,10 +66,10 @@ later publishes it again.
 
   belfry archive forget 's3://lgos/belfry?region=eu-west-1'
   belfry archive forget /var/lib/belfry/archive --host old-server`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.StringFlag{Name: "host", Usage: "forget only the directory on the machine `NAME`; by default, it is forgotten for all machines"},
 			cmdutil.ActorFlag(),
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(runForget),
 	}
 }

@@ -55,13 +55,13 @@ job's runs, use belfry runs.
 }
 
 func listFlags() []cli.Flag {
-	return cmdutil.JoinFlags([]cli.Flag{
+	return cmdutil.WithGlobalFlags(
 		&cli.StringFlag{Name: "since", Usage: "list only the entries since `TIME`, which is an RFC 3339 timestamp or an offset from now such as -7d"},
 		&cli.StringFlag{Name: "by", Usage: "list only the changes by the user or token `NAME`"},
 		&cli.BoolFlag{Name: "edits", Usage: "list only the entries that created, edited or deleted a job"},
 		&cli.IntFlag{Name: "limit", Value: 100, Usage: "maximum `NUMBER` of entries; 0 means no limit"},
 		&cli.BoolFlag{Name: "full", Usage: "include the entries in the archive"},
-	}, cmdutil.GlobalFlags())
+	)
 }
 
 func list(env *cmdutil.Env, c *cli.Context, job string) (err error) {

@@ -29,10 +29,10 @@ definition again.
 
   belfry job rollback backup
   belfry job rollback backup --entry v6e7ubt214aacn0i5gmf5vkl`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.StringFlag{Name: "entry", Usage: "undo the edit with this `ID` and all later edits"},
 			cmdutil.ActorFlag(),
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: func(c *cli.Context) error {
 			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 				job, err := s.Rollback(ctx, c.Args().First(), c.String("entry"))

@@ -23,9 +23,9 @@ func listCommand(env *cmdutil.Env) *cli.Command {
 		Usage: "list the calendars, showing their upcoming dates and how many jobs use each calendar",
 		Description: `With more than 10,000 jobs, the numbers of jobs come from a background census. A note on standard
 error then says how old they are.`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.BoolFlag{Name: "all", Usage: "count the jobs by reading every job, even if there are more than 10,000"},
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: func(c *cli.Context) error {
 			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 				all, today, err := ReadAll(ctx, s)

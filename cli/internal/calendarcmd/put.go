@@ -32,13 +32,13 @@ the jobs that use the calendar.
   belfry calendar put de holidays.ics
   belfry calendar put us google.ics --exclude "Columbus Day"
   echo "2026-12-24..2026-12-31 shutdown" | belfry calendar put firm -`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would change, without storing the calendar"},
 			&cli.StringSliceFlag{Name: "include", Usage: "use only the calendar entries that contain `TEXT`. To search only the entry names, write \"name:TEXT\". This flag may be repeated"},
 			&cli.StringSliceFlag{Name: "exclude", Usage: "ignore the calendar entries that contain `TEXT`. To search only the entry names, write \"name:TEXT\". This flag may be repeated"},
 			&cli.StringFlag{Name: "tz", Usage: "time `ZONE` used to convert UTC event times to dates"},
 			&cli.BoolFlag{Name: "allow-empty", Usage: "accept a file that has no dates, and store an empty calendar"},
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(runPut),
 	}
 }

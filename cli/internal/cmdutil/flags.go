@@ -27,6 +27,12 @@ const EnvBackend = "BELFRY_BACKEND"
 // call, because urfave/cli stores parsed values in them.
 func GlobalFlags() []cli.Flag { return append(backendFlags(), OutputFlag()) }
 
+// WithGlobalFlags returns a command's own flags followed by the global flags.
+func WithGlobalFlags(own ...cli.Flag) []cli.Flag { return slices.Concat(own, GlobalFlags()) }
+
+// ChangeFlags is like [WithGlobalFlags] for a command whose change is recorded in the audit log.
+func ChangeFlags(own ...cli.Flag) []cli.Flag { return append(WithGlobalFlags(own...), ActorFlag()) }
+
 func backendFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: FlagBackend, Usage: "`URL` of the backend, such as redis://host:6379/0, etcd://host:2379 or raft://a:7000,b:7000. The short forms \"redis\", \"etcd\" and \"raft\" use the backend's default local address. https://host uses a server's API with the token in " + EnvToken + " [$" + EnvBackend + "]"},
@@ -41,15 +47,6 @@ func OutputFlag() cli.Flag {
 
 // YesFlag returns the --yes flag, which skips a confirmation prompt.
 func YesFlag() cli.Flag { return &cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation"} }
-
-// JoinFlags concatenates groups of flags.
-func JoinFlags(groups ...[]cli.Flag) []cli.Flag {
-	var all []cli.Flag
-	for _, g := range groups {
-		all = append(all, g...)
-	}
-	return all
-}
 
 // Arguments returns the positional arguments, or a usage error unless there is exactly one for each
 // name.

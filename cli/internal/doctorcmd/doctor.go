@@ -39,9 +39,9 @@ is unreachable.
   belfry doctor
   belfry doctor --backend redis://localhost:6379/0 --output json
   belfry doctor --backend etcd`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.BoolFlag{Name: "all", Usage: "check every job, even if there are more than 10,000; --wait then limits each read"},
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(runDoctor),
 	}
 }

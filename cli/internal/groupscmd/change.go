@@ -51,7 +51,7 @@ The exit code is 1 if there is nothing to remove.
 
   belfry groups clear acme --hold
   belfry groups clear acme`,
-		Flags: override.ClearFlags(
+		Flags: cmdutil.ChangeFlags(
 			&cli.BoolFlag{Name: "limit", Usage: "remove the limit"},
 			&cli.BoolFlag{Name: "rate", Usage: "remove the rate"},
 			&cli.BoolFlag{Name: "hold", Usage: "release the hold"},

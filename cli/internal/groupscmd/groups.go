@@ -35,12 +35,12 @@ Below the table, the command names the task that blocks each ordered group.
   belfry groups
   belfry groups --queue mail --prefix tenant/ --limit 50
   belfry groups --name acme --output json`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.StringFlag{Name: "name", Usage: "show only the group `NAME`, even if it has no tasks"},
 			&cli.StringFlag{Name: "prefix", Usage: "list only the groups whose names start with `TEXT`"},
 			&cli.StringFlag{Name: "queue", Usage: "count only the tasks that wait in the queue `NAME`"},
 			&cli.IntFlag{Name: "limit", Value: 20, Usage: "`NUMBER` of groups to list (range: 1 to 200)"},
-		}, cmdutil.GlobalFlags()),
+		),
 		Before:      rejectFlagsBeforeSubcommand,
 		Action:      env.Action(run),
 		Subcommands: []*cli.Command{setCommand(env), clearCommand(env)},

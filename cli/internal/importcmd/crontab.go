@@ -2,6 +2,7 @@ package importcmd
 
 import (
 	"io"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -19,7 +20,7 @@ the local time zone of its machine, so give that zone with --tz unless the cront
 
   crontab -l | belfry import crontab - --tz Europe/Paris > jobs.yaml
   belfry import crontab /etc/cron.d/backup --tz UTC --queue db1 --prefix db1/`,
-		Flags: cmdutil.JoinFlags(importFlags(), []cli.Flag{
+		Flags: slices.Concat(importFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "prefix", Usage: "`TEXT` to put before each job ID, so that the jobs of different machines or users get different IDs"},
 			&cli.BoolFlag{Name: "system", Usage: "read the system crontab format, which has a user name before each command; by default the format is detected from the path and the content"},
 		}),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -36,10 +37,10 @@ the command fails unless you add --replace.
   belfry job add summary --requires orders --requires customers --requires-within 6h --handler log
   belfry job add once --at +10m --handler log
   belfry job add report --schedule "cron 0 9 * * MON-FRI Asia/Seoul" --handler report --label team=sales --misfire skip`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "validate the job and show its next fire times, but do not store the job. If a backend is configured, the command also checks whether the job ID is already in use"},
 			&cli.BoolFlag{Name: "replace", Usage: "replace the definition if a job with this ID exists"},
-		}, definition, changeFlags()),
+		}, definition, cmdutil.ChangeFlags()),
 		Action: env.Action(runAdd),
 	}
 }

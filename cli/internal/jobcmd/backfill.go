@@ -27,12 +27,12 @@ allow. The command shows the fire times and asks for confirmation unless you add
 
   belfry job backfill backup --from 2026-01-01T00:00:00Z --to 2026-01-08T00:00:00Z --dry-run
   belfry job backfill backup --from 2026-01-01T00:00:00Z --to 2026-01-08T00:00:00Z --yes`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.ChangeFlags(
 			&cli.StringFlag{Name: "from", Usage: "`TIME` at which the range starts (inclusive). Give an RFC 3339 timestamp, or a relative time such as \"-24h\""},
 			&cli.StringFlag{Name: "to", Usage: "`TIME` at which the range ends (exclusive). Give an RFC 3339 timestamp, or a relative time such as \"-1h\""},
 			cmdutil.YesFlag(),
 			&cli.BoolFlag{Name: "dry-run", Usage: "show the fire times without running the job"},
-		}, changeFlags()),
+		),
 		Action: env.Action(runBackfill),
 	}
 }

@@ -34,12 +34,12 @@ job-run-failed problem, with all of its failures, if it names the latest one.
   belfry job cancel backup --run 2026-01-02T03:00:00Z --reason "wrong database"
   belfry job cancel backup --all
   belfry job cancel backup --backfills`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.ChangeFlags(
 			&cli.StringSliceFlag{Name: "run", Usage: "scheduled `TIME` of a run to cancel; may be repeated"},
 			&cli.BoolFlag{Name: "all", Usage: "cancel all runs of the job and stop its backfills"},
 			&cli.BoolFlag{Name: "backfills", Usage: "stop the job's backfills from creating more runs"},
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` to record as the reason in the job's history; default \"cancelled\""},
-		}, changeFlags()),
+		),
 		Action: env.Action(runCancel),
 	}
 }

@@ -24,7 +24,7 @@ those runs.
   belfry job delete backup
   belfry job delete job-0 job-1
   belfry job delete --prefix trial/ --dry-run`,
-		Flags: cmdutil.JoinFlags(bulkFlags(), changeFlags()),
+		Flags: cmdutil.ChangeFlags(bulkFlags()...),
 		Action: func(c *cli.Context) error {
 			if isBulk(c) {
 				return (&bulkChange{

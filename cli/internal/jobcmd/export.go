@@ -29,7 +29,7 @@ Tasks are not exported. To move them, use belfry backup or belfry migrate.
 
   belfry job export > jobs.yaml
   belfry job export --label team=sales --output json`,
-		Flags:  cmdutil.JoinFlags(selectFlags(), cmdutil.GlobalFlags()),
+		Flags:  cmdutil.WithGlobalFlags(selectFlags()...),
 		Action: env.Action(runExport),
 	}
 }

@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 // definitionFlags returns the flags that define a job. Each flag sets one field, so an update
 // changes only the fields that were given.
 func definitionFlags() []cli.Flag {
-	return cmdutil.JoinFlags(scheduleFlags(), fieldflag.Job().Flags())
+	return slices.Concat(scheduleFlags(), fieldflag.Job().Flags())
 }
 
 // scheduleFlags returns the alternatives to --schedule.

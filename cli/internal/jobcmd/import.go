@@ -42,11 +42,11 @@ deleted from the directory. --prune deletes those jobs, except any that may be s
   belfry job import billing.yaml reports.yaml
   belfry job import jobs/ --prune
   belfry job export --prefix billing/ | belfry job import - --backend redis://other:6379/0`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.ChangeFlags(
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would be created, changed and deleted, without changing anything"},
 			&cli.BoolFlag{Name: "prune", Usage: "delete previously imported jobs that have been removed from these files or directories"},
 			&cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation before --prune deletes jobs"},
-		}, changeFlags()),
+		),
 		Action: env.Action(runImport),
 	}
 }

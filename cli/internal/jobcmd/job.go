@@ -24,6 +24,3 @@ Changing the definition keeps the state.`,
 		},
 	}
 }
-
-// changeFlags returns the flags shared by all commands that modify jobs.
-func changeFlags() []cli.Flag { return append(cmdutil.GlobalFlags(), cmdutil.ActorFlag()) }

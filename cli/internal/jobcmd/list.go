@@ -54,7 +54,7 @@ func listCommand(env *cmdutil.Env) *cli.Command {
   belfry job list
   belfry job list --label team=sales --output json
   belfry job list --prefix billing/`,
-		Flags:  cmdutil.JoinFlags(selectFlags(), cmdutil.GlobalFlags()),
+		Flags:  cmdutil.WithGlobalFlags(selectFlags()...),
 		Action: env.Action(runList),
 	}
 }

@@ -50,14 +50,14 @@ also for a run that has already ended.
   belfry job logs backup --follow
   belfry job logs backup --full --attempt 1
   belfry job logs backup --run 2026-01-02T03:00:00Z`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing output until the run ends"},
 			&cli.DurationFlag{Name: "for", Usage: "maximum `DURATION` to keep printing output; requires --follow"},
 			&cli.StringFlag{Name: "run", Usage: "show the run that was scheduled for `TIME`; by default, the latest run is shown"},
 			&cli.BoolFlag{Name: "full", Usage: "print the whole output from the archive"},
 			&cli.IntFlag{Name: "attempt", Usage: "with --full, show the attempt with this `NUMBER`; by default, the latest attempt is shown"},
 			cmdutil.ArchiveFlag(),
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(runLogs),
 	}
 }

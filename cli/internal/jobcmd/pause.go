@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -31,10 +32,10 @@ resume the job first.
   belfry job pause backup --reason "disk is being replaced"
   belfry job pause backup --until +2h
   belfry job pause --label team=sales --dry-run`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` to show as the reason for the pause"},
 			&cli.StringFlag{Name: "until", Usage: "resume automatically at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
-		}, bulkFlags(), changeFlags()),
+		}, bulkFlags(), cmdutil.ChangeFlags()),
 		Action: func(c *cli.Context) error {
 			until, err := cmdutil.TimeFlag(c, "until")
 			if err != nil {

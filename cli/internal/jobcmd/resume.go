@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -20,9 +21,9 @@ func resumeCommand(env *cmdutil.Env) *cli.Command {
 
   belfry job resume backup
   belfry job resume --prefix billing/ --paused-for "CRM migration" --yes`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: flagPausedFor, Usage: "with --prefix or --label, end only the pauses whose reason is `TEXT`"},
-		}, bulkFlags(), changeFlags()),
+		}, bulkFlags(), cmdutil.ChangeFlags()),
 		Action: env.Action(runResume),
 	}
 }

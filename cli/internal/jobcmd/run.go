@@ -44,12 +44,12 @@ or possibly if the error says that the write may or may not have been applied.
   belfry job run invoices/resend --param customer=C-1042 --param since=2026-01-01 --follow
   belfry job run backup --payload '{"argv":["/usr/local/bin/backup","--full"]}' --follow
   belfry job run backup`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.ChangeFlags(
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "wait for the run to end, and show its progress and output"},
 			&cli.DurationFlag{Name: "for", Usage: "maximum `DURATION` to wait for the run to end; requires --follow"},
 			&cli.StringSliceFlag{Name: "param", KeepSpace: true, Usage: "set a parameter of the job for this run, in the form `NAME=VALUE`; may be repeated"},
 			&cli.StringFlag{Name: "payload", Usage: "`JSON` payload to use for this run instead of the job's stored payload; use @FILE to read a file, or \"-\" for standard input"},
-		}, changeFlags()),
+		),
 		Action: env.Action(runNow),
 	}
 }

@@ -29,10 +29,10 @@ Use belfry job unskip to undo skips.
 
   belfry job skip backup --reason "the disk is being replaced"
   belfry job skip report --until 2026-12-31T23:59:59Z`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.ChangeFlags(
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` to record as the reason in the job's history"},
 			&cli.StringFlag{Name: "until", Usage: "skip all fire times up to and including `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
-		}, changeFlags()),
+		),
 		Action: func(c *cli.Context) error {
 			until, err := cmdutil.TimeFlag(c, "until")
 			if err != nil {
@@ -70,7 +70,7 @@ func unskipCommand(env *cmdutil.Env) *cli.Command {
 already passed, use belfry job backfill. To list a job's skips, use belfry job get.
 
   belfry job unskip backup`,
-		Flags:  changeFlags(),
+		Flags:  cmdutil.ChangeFlags(),
 		Action: func(c *cli.Context) error { return forEachJob(env, c, "unskipped", unskipJob) },
 	}
 }

@@ -42,9 +42,9 @@ rest of the payload, such as dir and env.
   belfry job update ping --retry-max 5 --timeout 0 --dry-run
   belfry job update report --label team=sales --label tier-
   belfry job update backup -- pg_dump -f /backup/new app`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show the changes and the next fire times, without updating the job"},
-		}, definition, changeFlags()),
+		}, definition, cmdutil.ChangeFlags()),
 		Action: env.Action(func(env *cmdutil.Env, c *cli.Context) error { return runUpdate(env, c, definition) }),
 	}
 }

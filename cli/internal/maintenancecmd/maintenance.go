@@ -26,10 +26,6 @@ job's own pause.`,
 	}
 }
 
-func changeFlags(flags ...cli.Flag) []cli.Flag {
-	return cmdutil.JoinFlags(flags, cmdutil.GlobalFlags(), []cli.Flag{cmdutil.ActorFlag()})
-}
-
 const drainHelp = `--drain waits until the runs in progress have ended. The exit code is 1 if a pod stops responding,
 or if runs are still in progress when --for has elapsed.`
 
@@ -56,7 +52,7 @@ Notifications and the job belfry:heartbeat continue, unless you add --strict. Wi
 
   belfry maintenance hold --reason "database upgrade" --until +2h
   belfry maintenance hold --queue billing --reason "schema change" --drain`,
-		Flags: changeFlags(append(drainFlags("`TEXT` to show in the dashboard's banner; required"),
+		Flags: cmdutil.ChangeFlags(append(drainFlags("`TEXT` to show in the dashboard's banner; required"),
 			&cli.StringSliceFlag{Name: "queue", Usage: "hold only the queue `NAME`; repeatable"},
 			&cli.StringFlag{Name: "until", Usage: "end the hold at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
 			&cli.BoolFlag{Name: "strict", Usage: "also stop notifications and the job belfry:heartbeat"},
@@ -117,7 +113,7 @@ func resumeCommand(env *cmdutil.Env) *cli.Command {
 		Name:        "resume",
 		Usage:       "end the hold on the fleet or on a queue",
 		Description: "  belfry maintenance resume\n  belfry maintenance resume --queue billing",
-		Flags:       changeFlags(&cli.StringSliceFlag{Name: "queue", Usage: "end the hold on the queue `NAME`; repeatable"}),
+		Flags:       cmdutil.ChangeFlags(&cli.StringSliceFlag{Name: "queue", Usage: "end the hold on the queue `NAME`; repeatable"}),
 		Action: func(c *cli.Context) error {
 			return undo(env, c, "the hold has ended", func(ctx context.Context, s client.Client) error {
 				return forEachQueue(c, func(queue string) error { return s.EndHold(ctx, queue) })
@@ -149,7 +145,7 @@ restart.
 ` + drainHelp + `
 
   belfry maintenance cordon worker-2 --reason "kernel update" --drain`,
-		Flags: changeFlags(drainFlags("`TEXT` to show as the reason")...),
+		Flags: cmdutil.ChangeFlags(drainFlags("`TEXT` to show as the reason")...),
 		Action: func(c *cli.Context) error {
 			pod := c.Args().First()
 			return change(env, c, &target{Pods: []string{pod}}, func(ctx context.Context, s client.Client) error { return s.Cordon(ctx, pod, c.String("reason")) })
@@ -163,7 +159,7 @@ func uncordonCommand(env *cmdutil.Env) *cli.Command {
 		Usage:       "let a cordoned pod start runs again",
 		ArgsUsage:   "POD",
 		Description: "  belfry maintenance uncordon worker-2",
-		Flags:       changeFlags(),
+		Flags:       cmdutil.ChangeFlags(),
 		Action: func(c *cli.Context) error {
 			return undo(env, c, "the pod starts runs again", func(ctx context.Context, s client.Client) error { return s.Uncordon(ctx, c.Args().First()) })
 		},

@@ -35,7 +35,7 @@ does, a second notification resolves the test incident. The exit code is 1 if an
 
   belfry notify test --notify-file notify.yaml
   belfry pod --notify-file notify.yaml`,
-			Flags:  cmdutil.JoinFlags([]cli.Flag{FileFlag()}, cmdutil.GlobalFlags()),
+			Flags:  cmdutil.WithGlobalFlags(FileFlag()),
 			Action: env.Action(runTest),
 		}},
 	}

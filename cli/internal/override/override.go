@@ -17,16 +17,11 @@ import (
 
 // SetFlags returns the flags for [Set], after the command's own.
 func SetFlags(own ...cli.Flag) []cli.Flag {
-	return ClearFlags(append(own,
+	return cmdutil.ChangeFlags(append(own,
 		&cli.StringFlag{Name: "rate", Usage: "maximum `RATE` of starts on all pods together, such as 100/1m"},
 		&cli.StringFlag{Name: "until", Usage: "end the override at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +2h"},
 		&cli.StringFlag{Name: "reason", Usage: "`TEXT` to show with the override and in the audit log"},
 	)...)
-}
-
-// ClearFlags returns the flags for [Clear], after the command's own.
-func ClearFlags(own ...cli.Flag) []cli.Flag {
-	return cmdutil.JoinFlags(own, cmdutil.GlobalFlags(), []cli.Flag{cmdutil.ActorFlag()})
 }
 
 // Set completes o from [SetFlags], stores it, and prints all overrides of its group or queue.

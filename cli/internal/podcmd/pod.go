@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -71,7 +72,7 @@ raft://a:7000,b:7000,c:7000?dir=PATH.
   belfry pod --backend raft --http :8080
   belfry pod --backend redis --queues mail,default --concurrency 32 --log-format json
   belfry pod --backend redis --jobs-file jobs.yaml --evidence /tmp/evidence --for 30s`,
-		Flags:  cmdutil.JoinFlags(podFlags(), execFlags(), archiveFlags(), httpserver.Flags(""), []cli.Flag{notifycmd.FileFlag()}),
+		Flags:  slices.Concat(podFlags(), execFlags(), archiveFlags(), httpserver.Flags(""), []cli.Flag{notifycmd.FileFlag()}),
 		Action: env.Action(runPod),
 	}
 }

@@ -36,7 +36,7 @@ func clearCommand(env *cmdutil.Env) *cli.Command {
 a second call removes it too. The exit code is 1 if the queue has no rate.
 
   belfry queues clear mail`,
-		Flags: override.ClearFlags(),
+		Flags: cmdutil.ChangeFlags(),
 		Action: func(c *cli.Context) error {
 			return override.Clear(env, c, core.OverrideFilter{Queue: c.Args().First()})
 		},

@@ -27,7 +27,7 @@ its pod is running.
 
   belfry raft remove 3f9c
   belfry raft remove 10.0.0.3:7000 --yes`,
-		Flags:  cmdutil.JoinFlags([]cli.Flag{cmdutil.YesFlag()}, cmdutil.GlobalFlags()),
+		Flags:  cmdutil.WithGlobalFlags(cmdutil.YesFlag()),
 		Action: env.Action(runRemove),
 	}
 }

@@ -55,7 +55,7 @@ prints one object per line.
   belfry runs --failed --since -24h
   belfry runs --live --queue mail
   belfry runs --follow --label team=sales --output json`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.BoolFlag{Name: "failed", Usage: "show only failed, timed-out and lost runs"},
 			&cli.BoolFlag{Name: "live", Usage: "show only running and waiting runs; for tasks, use belfry task list"},
 			&cli.StringSliceFlag{Name: "outcome", Usage: "show only runs with this `OUTCOME`: succeeded, failed, timed-out, cancelled, lost, skipped-misfire or skipped-overlap; may be repeated"},
@@ -70,7 +70,7 @@ prints one object per line.
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing new runs and outcomes until Ctrl-C"},
 			&cli.DurationFlag{Name: "for", Usage: "with --follow, stop following after `DURATION`"},
 			cmdutil.ArchiveFlag(),
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(listRuns),
 	}
 }

@@ -38,7 +38,7 @@ TIME can then be the fire time of the latest upstream run.
   belfry why backup
   belfry why backup 2026-01-02T03:00:00Z
   belfry why backup --output json`,
-		Flags:  cmdutil.JoinFlags([]cli.Flag{cmdutil.ArchiveFlag()}, cmdutil.GlobalFlags()),
+		Flags:  cmdutil.WithGlobalFlags(cmdutil.ArchiveFlag()),
 		Action: env.Action(runWhy),
 	}
 }

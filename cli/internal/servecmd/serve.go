@@ -2,6 +2,7 @@ package servecmd
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -28,7 +29,7 @@ Other accounts need a token from belfry token create. Any other --http address r
   belfry serve --backend redis
   belfry serve --backend redis --http 0.0.0.0:8080 --http-token-file /etc/belfry/token
   belfry serve --backend redis --http :9000 --http-read-only`,
-		Flags: cmdutil.JoinFlags(httpserver.Flags(":8080"), []cli.Flag{
+		Flags: slices.Concat(httpserver.Flags(":8080"), []cli.Flag{
 			cmdutil.ArchiveFlag(),
 			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "minimum `LEVEL` to log: debug, info, warn or error"},
 			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "`FORMAT` of the log on standard error: text or json"},

@@ -24,7 +24,7 @@ enqueued later. If it is interrupted, run it again to change the remaining tasks
 // bulkFlags returns the flags of a command that can change the tasks in the given states in bulk.
 func bulkFlags(states string, own ...cli.Flag) []cli.Flag {
 	preview := &cli.BoolFlag{Name: "dry-run", Usage: "count the selected tasks and show the first IDs, without changing anything"}
-	return changeFlags(cmdutil.JoinFlags(own, filterFlags(states), []cli.Flag{preview, cmdutil.YesFlag()})...)
+	return cmdutil.ChangeFlags(slices.Concat(own, filterFlags(states), []cli.Flag{preview, cmdutil.YesFlag()})...)
 }
 
 // isBulk reports whether the command line asks for a bulk change.

@@ -103,7 +103,7 @@ func rescheduleCommand(env *cmdutil.Env) *cli.Command {
 has finished is refused.
 
   belfry task reschedule 'email~welcome-42' --at +2h`,
-		Flags: changeFlags(&cli.StringFlag{Name: "at", Usage: "new start `TIME`, as an RFC 3339 timestamp or an offset from now such as +2h; a past time means now; required"}),
+		Flags: cmdutil.ChangeFlags(&cli.StringFlag{Name: "at", Usage: "new start `TIME`, as an RFC 3339 timestamp or an offset from now such as +2h; a past time means now; required"}),
 		Action: func(c *cli.Context) error {
 			if c.String("at") == "" {
 				return cmdutil.Usagef("--at is missing; give the new start time, or use \"--at +0s\" to start now")

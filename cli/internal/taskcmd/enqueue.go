@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -42,7 +43,7 @@ result for each line.
   belfry task enqueue reindex --id user-42 --debounce 30s --max-delay 5m
   belfry task enqueue report --deadline +10m --follow
   belfry task enqueue email --queue bulk --file campaign.jsonl`,
-		Flags: cmdutil.JoinFlags(fieldflag.Task().Flags(), changeFlags(
+		Flags: slices.Concat(fieldflag.Task().Flags(), cmdutil.ChangeFlags(
 			&cli.StringFlag{Name: "file", Usage: "enqueue a task for each JSON line in `FILE`; use \"-\" for standard input"},
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "wait for the task's outcome and print it"},
 			&cli.DurationFlag{Name: "for", Usage: "maximum `DURATION` to wait for the outcome; requires --follow"},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,7 +41,7 @@ many other tasks. --failed is short for --state failed, and shows the errors.
   belfry task list --state retrying --queue mail
   belfry task list --id-prefix tenant-7/
   belfry task list --failed --output json`,
-		Flags: cmdutil.JoinFlags(filterFlags(allStates), []cli.Flag{
+		Flags: slices.Concat(filterFlags(allStates), []cli.Flag{
 			&cli.BoolFlag{Name: "failed", Usage: "show only tasks whose last attempt failed, timed out or was lost"},
 			&cli.IntFlag{Name: "limit", Value: defaultLimit, Usage: "maximum `NUMBER` of tasks to show; 0 means no limit"},
 		}, cmdutil.GlobalFlags()),

@@ -18,8 +18,3 @@ commands "job get", "job logs", "job delete", "runs" and "why" accept that ID to
 		},
 	}
 }
-
-// changeFlags returns the given flags and the flags of every command that modifies tasks.
-func changeFlags(own ...cli.Flag) []cli.Flag {
-	return append(cmdutil.JoinFlags(own, cmdutil.GlobalFlags()), cmdutil.ActorFlag())
-}

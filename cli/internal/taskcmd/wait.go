@@ -26,9 +26,9 @@ func waitCommand(env *cmdutil.Env) *cli.Command {
 The exit code is 0 if the task succeeded, 4 if it did not, and 5 if it outlasted --for.
 
   belfry task wait 'email~welcome-42' --for 5m`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.DurationFlag{Name: "for", Usage: "maximum `DURATION` to wait for the outcome; by default there is no limit"},
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(runWait),
 	}
 }

@@ -51,7 +51,7 @@ authenticated (see --http-user-header in belfry serve --help).
 
   belfry token create billing-ci --role editor --prefix billing/ --queue billing --expires +90d
   belfry token create support --role viewer --group support`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.StringFlag{Name: "role", Usage: "`ROLE`: viewer, operator, editor or admin; required"},
 			&cli.StringSliceFlag{Name: "prefix", Usage: "limit the token to the jobs and tasks whose IDs start with `PREFIX`; repeatable"},
 			&cli.StringSliceFlag{Name: "queue", Usage: "limit the token to the jobs in the queue `NAME`; repeatable"},
@@ -60,7 +60,7 @@ authenticated (see --http-user-header in belfry serve --help).
 			&cli.StringSliceFlag{Name: "group", Usage: "apply the token to the reverse proxy's group `NAME`; repeatable"},
 			&cli.StringFlag{Name: "expires", Usage: "expire the token at `TIME`, which is an RFC 3339 timestamp or an offset from now such as +90d"},
 			cmdutil.ActorFlag(),
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(runCreate),
 	}
 }
@@ -158,7 +158,7 @@ func revokeCommand(env *cmdutil.Env) *cli.Command {
 		Usage:       "revoke a token",
 		ArgsUsage:   "NAME",
 		Description: "The token stops working within 5 seconds, also in open dashboards.\n\n  belfry token revoke billing-ci",
-		Flags:       append(cmdutil.GlobalFlags(), cmdutil.ActorFlag()),
+		Flags:       cmdutil.ChangeFlags(),
 		Action: func(c *cli.Context) error {
 			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
 				name := c.Args().First()

@@ -42,7 +42,7 @@ first.
   belfry migrate --from raft --to redis://localhost:6379/0 --dry-run
   belfry migrate --from raft --to redis://localhost:6379/0 --yes
   belfry migrate --abandon --backend raft`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.StringFlag{Name: "from", Usage: "`URL` of the backend that has the jobs"},
 			&cli.StringFlag{Name: "to", Usage: "`URL` of the backend that receives the jobs"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "run the checks, but move nothing"},
@@ -51,7 +51,7 @@ first.
 			&cli.BoolFlag{Name: "abandon", Usage: "give up a migration, a restore or standby, and let the backend in --backend continue on its own"},
 			cmdutil.YesFlag(),
 			cmdutil.ActorFlag(),
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(runMigrate),
 	}
 }

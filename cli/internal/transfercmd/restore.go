@@ -39,12 +39,12 @@ Other tasks, retries and downstream runs that were waiting during the backup run
   belfry restore belfry.backup --dry-run
   belfry restore belfry.backup --backend redis://localhost:6379/0
   belfry restore belfry.backup --merge --missed misfire`,
-		Flags: cmdutil.JoinFlags([]cli.Flag{
+		Flags: cmdutil.WithGlobalFlags(
 			&cli.StringFlag{Name: "missed", Value: missedSkip, Usage: "`ACTION` for the fire times that have passed since the backup: \"skip\", or \"misfire\" to apply each job's misfire policy"},
 			&cli.BoolFlag{Name: "merge", Usage: "allow a backend that already has jobs; those jobs stay unchanged, and the missing jobs are added, but no holds, cordons or tokens"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only verify the file; needs no backend"},
 			cmdutil.ActorFlag(),
-		}, cmdutil.GlobalFlags()),
+		),
 		Action: env.Action(runRestore),
 	}
 }

@@ -33,7 +33,7 @@ the upgrade, so that older pods can work beside new ones.`,
 command changes nothing and exits 1.
 
   belfry upgrade finish`,
-			Flags:  append(cmdutil.GlobalFlags(), cmdutil.ActorFlag()),
+			Flags:  cmdutil.ChangeFlags(),
 			Action: action(env, client.Client.FinishUpgrade),
 		}},
 	}
