@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,27 +33,6 @@ type Config struct {
 	Environ []string
 
 	Version string // shown by "belfry version" and "belfry pods"; default "devel"
-}
-
-func (c *Config) setDefaults() {
-	if c.Stdin == nil {
-		c.Stdin = os.Stdin
-	}
-	if c.Stdout == nil {
-		c.Stdout = os.Stdout
-	}
-	if c.Stderr == nil {
-		c.Stderr = os.Stderr
-	}
-	if c.Env == nil {
-		c.Env = os.LookupEnv
-	}
-	if c.Environ == nil {
-		c.Environ = os.Environ()
-	}
-	if c.Version == "" {
-		c.Version = "devel"
-	}
 }
 
 // Main runs a belfry command and returns an exit code such as [ExitOK]. The args slice must not
@@ -93,9 +73,20 @@ func Main(ctx context.Context, args []string, config Config) int {
 
 // newEnv returns the command environment for config, with defaults applied.
 func newEnv(config Config) *cmdutil.Env {
-	config.setDefaults()
-	return &cmdutil.Env{
-		Backends: config.Backends, Stdin: config.Stdin, Stdout: config.Stdout, Stderr: config.Stderr,
-		LookupEnv: config.Env, Environ: config.Environ, Version: config.Version,
+	env := &cmdutil.Env{
+		Backends:  config.Backends,
+		Stdin:     cmp.Or[io.Reader](config.Stdin, os.Stdin),
+		Stdout:    cmp.Or[io.Writer](config.Stdout, os.Stdout),
+		Stderr:    cmp.Or[io.Writer](config.Stderr, os.Stderr),
+		LookupEnv: config.Env,
+		Environ:   config.Environ,
+		Version:   cmp.Or(config.Version, "devel"),
 	}
+	if env.LookupEnv == nil {
+		env.LookupEnv = os.LookupEnv
+	}
+	if env.Environ == nil {
+		env.Environ = os.Environ()
+	}
+	return env
 }

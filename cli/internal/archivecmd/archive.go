@@ -34,25 +34,21 @@ func listCommand(env *cmdutil.Env) *cli.Command {
 access the archives. belfry doctor reports an archive that fails.
 
   belfry archive list`,
-		Flags:  cmdutil.GlobalFlags(),
-		Action: env.Action(runList),
-	}
-}
-
-func runList(env *cmdutil.Env, c *cli.Context) error {
-	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		all, err := s.ArchiveLocations(ctx)
-		if err != nil {
-			return err
-		}
-		return env.Print(c, all, func(w io.Writer) {
-			output.Row(w, "LOCATION", "HOST", "SIZE", "PODS", "PUBLISHED UNTIL")
-			for _, l := range all {
-				size := fmt.Sprintf("%.1f MB", float64(l.Size)/1e6)
-				output.Row(w, l.URL, cmp.Or(l.Host, "-"), size, cmp.Or(strings.Join(l.Pods, ","), "-"), explain.UTC(l.Expires))
+		Flags: cmdutil.GlobalFlags(),
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			all, err := s.ArchiveLocations(ctx)
+			if err != nil {
+				return err
 			}
-		})
-	})
+			return env.Print(c, all, func(w io.Writer) {
+				output.Row(w, "LOCATION", "HOST", "SIZE", "PODS", "PUBLISHED UNTIL")
+				for _, l := range all {
+					size := fmt.Sprintf("%.1f MB", float64(l.Size)/1e6)
+					output.Row(w, l.URL, cmp.Or(l.Host, "-"), size, cmp.Or(strings.Join(l.Pods, ","), "-"), explain.UTC(l.Expires))
+				}
+			})
+		}),
+	}
 }
 
 func forgetCommand(env *cmdutil.Env) *cli.Command {
@@ -70,19 +66,15 @@ later publishes it again.
 			&cli.StringFlag{Name: "host", Usage: "forget only the directory on the machine `NAME`; by default, it is forgotten for all machines"},
 			cmdutil.ActorFlag(),
 		),
-		Action: env.Action(runForget),
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			location := c.Args().First()
+			if err := s.ForgetArchive(ctx, location, c.String("host")); err != nil {
+				return err
+			}
+			result := struct {
+				Forgotten string `json:"forgotten"`
+			}{location}
+			return env.Print(c, result, func(w io.Writer) { fmt.Fprintf(w, "forgot the archive %s\n", output.Cell(location)) })
+		}),
 	}
-}
-
-func runForget(env *cmdutil.Env, c *cli.Context) error {
-	location := c.Args().First()
-	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		if err := s.ForgetArchive(ctx, location, c.String("host")); err != nil {
-			return err
-		}
-		result := struct {
-			Forgotten string `json:"forgotten"`
-		}{location}
-		return env.Print(c, result, func(w io.Writer) { fmt.Fprintf(w, "forgot the archive %s\n", output.Cell(location)) })
-	})
 }

@@ -33,25 +33,23 @@ definition again.
 			&cli.StringFlag{Name: "entry", Usage: "undo the edit with this `ID` and all later edits"},
 			cmdutil.ActorFlag(),
 		),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				job, err := s.Rollback(ctx, c.Args().First(), c.String("entry"))
-				if err != nil {
-					return cmdutil.WithFlagNames(c, err)
-				}
-				entry, warnings := explain.Rollback(ctx, s, job.ID)
-				result := struct {
-					Job        string    `json:"job"`
-					Change     string    `json:"change"`
-					Definition *core.Job `json:"definition"`
-					Warnings   []string  `json:"warnings,omitempty"`
-				}{job.ID, "rolled back", &job, warnings}
-				return env.Print(c, result, func(w io.Writer) {
-					fmt.Fprintln(w, "rolled back", output.Cell(job.ID))
-					describeRollback(w, entry, warnings)
-				})
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			job, err := s.Rollback(ctx, c.Args().First(), c.String("entry"))
+			if err != nil {
+				return cmdutil.WithFlagNames(c, err)
+			}
+			entry, warnings := explain.Rollback(ctx, s, job.ID)
+			result := struct {
+				Job        string    `json:"job"`
+				Change     string    `json:"change"`
+				Definition *core.Job `json:"definition"`
+				Warnings   []string  `json:"warnings,omitempty"`
+			}{job.ID, "rolled back", &job, warnings}
+			return env.Print(c, result, func(w io.Writer) {
+				fmt.Fprintln(w, "rolled back", output.Cell(job.ID))
+				describeRollback(w, entry, warnings)
 			})
-		},
+		}),
 	}
 }
 

@@ -19,15 +19,13 @@ func deleteCommand(env *cmdutil.Env) *cli.Command {
 		ArgsUsage:   "CALENDAR",
 		Description: "  belfry calendar delete de",
 		Flags:       cmdutil.GlobalFlags(),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				name := c.Args().First()
-				if err := s.DeleteCalendar(ctx, name); err != nil {
-					return withNotFoundHint(name, err)
-				}
-				result := calendarChange{Calendar: name, Change: "deleted"}
-				return env.Print(c, result, func(w io.Writer) { fmt.Fprintln(w, result.Change, output.Cell(name)) })
-			})
-		},
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			name := c.Args().First()
+			if err := s.DeleteCalendar(ctx, name); err != nil {
+				return withNotFoundHint(name, err)
+			}
+			result := calendarChange{Calendar: name, Change: "deleted"}
+			return env.Print(c, result, func(w io.Writer) { fmt.Fprintln(w, result.Change, output.Cell(name)) })
+		}),
 	}
 }

@@ -24,24 +24,22 @@ func getCommand(env *cmdutil.Env) *cli.Command {
 
   belfry calendar get de > de.txt`,
 		Flags: cmdutil.GlobalFlags(),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				name := c.Args().First()
-				all, today, err := ReadAll(ctx, s)
-				if err != nil {
-					return err
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			name := c.Args().First()
+			all, today, err := ReadAll(ctx, s)
+			if err != nil {
+				return err
+			}
+			i := slices.IndexFunc(all, func(c core.Calendar) bool { return c.Name == name })
+			if i < 0 {
+				return withNotFoundHint(name, core.ErrNotFound)
+			}
+			return env.Print(c, all[i], func(w io.Writer) {
+				fmt.Fprintf(w, "# %s: %s\n", output.Cell(name), daysoff.Since(all[i].Days, today))
+				for _, d := range all[i].Days {
+					dayRow(w, d)
 				}
-				i := slices.IndexFunc(all, func(c core.Calendar) bool { return c.Name == name })
-				if i < 0 {
-					return withNotFoundHint(name, core.ErrNotFound)
-				}
-				return env.Print(c, all[i], func(w io.Writer) {
-					fmt.Fprintf(w, "# %s: %s\n", output.Cell(name), daysoff.Since(all[i].Days, today))
-					for _, d := range all[i].Days {
-						dayRow(w, d)
-					}
-				})
 			})
-		},
+		}),
 	}
 }

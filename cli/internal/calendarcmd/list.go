@@ -26,33 +26,31 @@ error then says how old they are.`,
 		Flags: cmdutil.WithGlobalFlags(
 			&cli.BoolFlag{Name: "all", Usage: "count the jobs by reading every job, even if there are more than 10,000"},
 		),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				all, today, err := ReadAll(ctx, s)
-				if err != nil {
-					return err
-				}
-				users, census, err := listUsers(ctx, env, c, s)
-				if err != nil {
-					return err
-				}
-				lines := []calendarLine{}
-				for i := range all {
-					lines = append(lines, lineOf(&all[i], today, users[all[i].Name]))
-					lines[i].Census = census
-				}
-				return env.Print(c, lines, func(w io.Writer) {
-					output.Row(w, "NAME", "JOBS", "NEXT", "DAYS")
-					for _, l := range lines {
-						next := ""
-						if l.Next != nil {
-							next = jobtext.DayOff(l.Next)
-						}
-						output.Row(w, l.Name, l.Jobs, next, l.left)
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			all, today, err := ReadAll(ctx, s)
+			if err != nil {
+				return err
+			}
+			users, census, err := listUsers(ctx, env, c, s)
+			if err != nil {
+				return err
+			}
+			lines := []calendarLine{}
+			for i := range all {
+				lines = append(lines, lineOf(&all[i], today, users[all[i].Name]))
+				lines[i].Census = census
+			}
+			return env.Print(c, lines, func(w io.Writer) {
+				output.Row(w, "NAME", "JOBS", "NEXT", "DAYS")
+				for _, l := range lines {
+					next := ""
+					if l.Next != nil {
+						next = jobtext.DayOff(l.Next)
 					}
-				})
+					output.Row(w, l.Name, l.Jobs, next, l.left)
+				}
 			})
-		},
+		}),
 	}
 }
 

@@ -100,6 +100,13 @@ func (env *Env) WithClient(c *cli.Context, act func(ctx context.Context, s clien
 	return nil
 }
 
+// ClientAction returns an action that runs entirely within [Env.WithClient].
+func (env *Env) ClientAction(act func(ctx context.Context, c *cli.Context, s client.Client) error) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		return env.WithClient(c, func(ctx context.Context, s client.Client) error { return act(ctx, c, s) })
+	}
+}
+
 // OpenStore opens the store at url. It wraps every error in an [UnreachableError], except for an
 // invalid URL and a rejection by the backend.
 func (env *Env) OpenStore(ctx context.Context, url string) (core.Store, error) {

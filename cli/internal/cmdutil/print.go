@@ -34,3 +34,11 @@ func (env *Env) Print(c *cli.Context, v any, table func(w io.Writer)) error {
 	_, err = env.Stdout.Write(data)
 	return output.WrapWriteError(err)
 }
+
+// PrintCheck is like [Env.Print] for the result of a check. It returns [ErrReported] if the check has failed.
+func (env *Env) PrintCheck(c *cli.Context, v any, table func(w io.Writer), failed bool) error { //nolint:revive // failed is a result, not a mode
+	if err := env.Print(c, v, table); err != nil || !failed {
+		return err
+	}
+	return ErrReported
+}

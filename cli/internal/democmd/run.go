@@ -245,7 +245,7 @@ func sleepWhileRunning(ctx context.Context, d time.Duration) {
 // deleteJobs deletes the jobs, even after an interrupt. It does nothing if the store ends with the
 // process.
 func (d *demo) deleteJobs(ctx context.Context, jobs []core.Job) {
-	if cmdutil.IsMemory(d.plan.url) || d.plan.embedded() {
+	if d.private() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), d.plan.wait)

@@ -101,13 +101,7 @@ func runDoctor(env *cmdutil.Env, c *cli.Context) error {
 	slices.SortStableFunc(d.Findings, func(a, b finding) int {
 		return cmp.Compare(b.Severity, a.Severity) // "severe" before "notice"
 	})
-	if err := env.Print(c, d, d.table); err != nil {
-		return err
-	}
-	if d.hasSevere() {
-		return cmdutil.ErrReported
-	}
-	return nil
+	return env.PrintCheck(c, d, d.table, d.hasSevere())
 }
 
 func (d *diagnosis) table(w io.Writer) {

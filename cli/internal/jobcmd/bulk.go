@@ -94,7 +94,7 @@ func (b *bulkChange) run(env *cmdutil.Env, c *cli.Context) error {
 			return fmt.Errorf("%w; no job was %s", err, b.done)
 		}
 		if b.warning != "" {
-			fmt.Fprintln(env.Stderr, "warning:", output.Cell(b.warning))
+			output.Warnings(env.Stderr, b.warning)
 		}
 		r.Unchanged, r.Remaining, r.First = r.Matched-ids.Len, ids.Len, append(r.First, ids.First...)
 		if !r.DryRun && ids.Len > 0 {

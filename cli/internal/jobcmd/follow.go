@@ -50,10 +50,7 @@ type runFollower struct {
 
 // followRun prints the progress of a run until it ends or --for elapses.
 func followRun(env *cmdutil.Env, c *cli.Context, s client.Client, trigger core.Trigger) error {
-	format, err := cmdutil.OutputFormat(c)
-	if err != nil {
-		return err
-	}
+	format := c.String(cmdutil.FlagOutput)
 	f := &runFollower{s: s, trigger: trigger, w: env.Stdout, format: lineFormat(env), begun: time.Now()}
 	if format != output.FormatTable {
 		f.w = io.Discard

@@ -45,19 +45,17 @@ and which are missing.
   belfry job get backup
   belfry job get backup --output yaml`,
 		Flags: cmdutil.GlobalFlags(),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				status, err := s.Job(ctx, c.Args().First())
-				if err != nil {
-					return cmdutil.WithNotFoundHint(err)
-				}
-				details, err := readJobDetails(ctx, s, &status, lineFormat(env))
-				if err != nil {
-					return err
-				}
-				return env.Print(c, output.Merged{First: status, Second: timesOf(&status)}, func(w io.Writer) { jobTable(w, &status, details) })
-			})
-		},
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			status, err := s.Job(ctx, c.Args().First())
+			if err != nil {
+				return cmdutil.WithNotFoundHint(err)
+			}
+			details, err := readJobDetails(ctx, s, &status, lineFormat(env))
+			if err != nil {
+				return err
+			}
+			return env.Print(c, output.Merged{First: status, Second: timesOf(&status)}, func(w io.Writer) { jobTable(w, &status, details) })
+		}),
 	}
 }
 

@@ -165,9 +165,7 @@ func (im *jobImport) store(ctx context.Context, s client.Client) error {
 // printWarnings prints the first warnings and the number of the others.
 func printWarnings(w io.Writer, warnings []string) {
 	shown := warnings[:min(len(warnings), output.MaxRows)]
-	for _, warning := range shown {
-		fmt.Fprintln(w, "warning:", output.Cell(warning))
-	}
+	output.Warnings(w, shown...)
 	if n := len(warnings) - len(shown); n > 0 {
 		fmt.Fprintf(w, "warning: %s not shown\n", output.Plural(n, "more warning"))
 	}

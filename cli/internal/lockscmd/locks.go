@@ -25,22 +25,20 @@ writes from an earlier holder.
   belfry locks
   belfry locks --output json`,
 		Flags: cmdutil.GlobalFlags(),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				locks, err := s.Locks(ctx)
-				if err != nil {
-					return err
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			locks, err := s.Locks(ctx)
+			if err != nil {
+				return err
+			}
+			if locks == nil {
+				locks = []core.LockInfo{} // encode an empty list as [] and not as null
+			}
+			return env.Print(c, locks, func(w io.Writer) {
+				output.Row(w, "NAME", "POD", "SESSION", "SINCE", "TOKEN")
+				for _, l := range locks {
+					output.Row(w, l.Name, l.Pod, l.Session, explain.UTC(l.Since), l.Token)
 				}
-				if locks == nil {
-					locks = []core.LockInfo{} // encode an empty list as [] and not as null
-				}
-				return env.Print(c, locks, func(w io.Writer) {
-					output.Row(w, "NAME", "POD", "SESSION", "SINCE", "TOKEN")
-					for _, l := range locks {
-						output.Row(w, l.Name, l.Pod, l.Session, explain.UTC(l.Since), l.Token)
-					}
-				})
 			})
-		},
+		}),
 	}
 }

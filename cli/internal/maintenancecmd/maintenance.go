@@ -128,9 +128,9 @@ func statusCommand(env *cmdutil.Env) *cli.Command {
 		Usage:       "list the holds, the cordons, and the overrides of groups and queues",
 		Description: "  belfry maintenance status",
 		Flags:       cmdutil.GlobalFlags(),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error { return printStatus(ctx, env, c, s) })
-		},
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			return printStatus(ctx, env, c, s)
+		}),
 	}
 }
 

@@ -178,8 +178,6 @@ func printStatus(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client
 		for i := range m.Overrides {
 			fmt.Fprintln(w, output.Cell(explain.OverrideText(&m.Overrides[i])))
 		}
-		for _, warning := range status.Warnings {
-			fmt.Fprintln(w, "warning:", output.Cell(warning))
-		}
+		output.Warnings(w, status.Warnings...)
 	})
 }

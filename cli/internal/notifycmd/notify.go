@@ -78,7 +78,8 @@ func runTest(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	replies := n.Test(ctx)
-	err = env.Print(c, replies, func(w io.Writer) {
+	failed := slices.ContainsFunc(replies, func(r notify.Reply) bool { return r.Error != "" })
+	return env.PrintCheck(c, replies, func(w io.Writer) {
 		for _, r := range replies {
 			if r.Error != "" {
 				fmt.Fprintf(w, "%s: delivery failed: %s\n", output.Cell(r.Receiver), output.Cell(r.Error))
@@ -86,9 +87,5 @@ func runTest(env *cmdutil.Env, c *cli.Context) error {
 			}
 			fmt.Fprintf(w, "%s: %s\n", output.Cell(r.Receiver), output.Cell(r.Answer))
 		}
-	})
-	if err == nil && slices.ContainsFunc(replies, func(r notify.Reply) bool { return r.Error != "" }) {
-		return cmdutil.ErrReported
-	}
-	return err
+	}, failed)
 }

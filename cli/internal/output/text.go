@@ -2,6 +2,7 @@ package output
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -18,6 +19,13 @@ func Plural(n int, one string) string {
 
 // ShellWord formats text as an argument of a suggested command, so that the user can paste it.
 func ShellWord(text string) string { return explain.ShellQuote(Cell(text)) }
+
+// Warnings writes each text as a warning on one line.
+func Warnings(w io.Writer, texts ...string) {
+	for _, text := range texts {
+		fmt.Fprintln(w, "warning:", Cell(text))
+	}
+}
 
 // MaxRows is the number of jobs above which an import prints only the notable changes and the
 // totals.

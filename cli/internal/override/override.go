@@ -112,8 +112,6 @@ func (r *result) print(env *cmdutil.Env, c *cli.Context) error {
 		if len(r.Overrides) == 0 {
 			fmt.Fprintln(w, output.Cell(r.name), "has no overrides now")
 		}
-		for _, warning := range r.Warnings {
-			fmt.Fprintln(w, "warning:", output.Cell(warning))
-		}
+		output.Warnings(w, r.Warnings...)
 	})
 }

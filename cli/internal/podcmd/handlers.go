@@ -40,16 +40,13 @@ func registerHandlers(env *cmdutil.Env, s *core.Scheduler, plan *podPlan, writer
 	secrets := &handlers.Secrets{Environ: env.Environ, Allow: plan.secrets, Credentials: plan.credentials(env)}
 	run := &handlers.Exec{Environ: plan.inherited(env.Environ), Stopping: stopping, Allow: plan.allow, Secrets: secrets}
 	request := &handlers.HTTP{Client: &http.Client{}, Version: env.Version, Secrets: secrets}
+	byName := map[string]core.Handler{
+		handlers.NameExec:   run.Run,
+		handlers.NameHTTP:   request.Run,
+		handlers.NameLog:    handlers.Log,
+		handlers.NameRecord: handlers.Record(writer),
+	}
 	for _, name := range plan.handlers {
-		switch name {
-		case handlers.NameExec:
-			s.Handle(name, run.Run)
-		case handlers.NameHTTP:
-			s.Handle(name, request.Run)
-		case handlers.NameLog:
-			s.Handle(name, handlers.Log)
-		case handlers.NameRecord:
-			s.Handle(name, handlers.Record(writer))
-		}
+		s.Handle(name, byName[name])
 	}
 }

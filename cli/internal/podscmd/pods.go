@@ -43,41 +43,39 @@ stays listed until another pod starts.
   belfry pods
   belfry pods --output json`,
 		Flags: cmdutil.GlobalFlags(),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				now, err := s.Now(ctx)
-				if err != nil {
-					return err
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			now, err := s.Now(ctx)
+			if err != nil {
+				return err
+			}
+			pods, err := s.Pods(ctx)
+			if err != nil {
+				return err
+			}
+			result := make([]output.Merged, len(pods))
+			for i := range pods {
+				result[i] = output.Merged{First: pods[i], Second: output.SkewMS{Skew: output.Milliseconds(pods[i].Skew)}}
+			}
+			return env.Print(c, result, func(w io.Writer) {
+				labelled := slices.ContainsFunc(pods, func(p core.Pod) bool { return len(p.Labels) > 0 })
+				cells := []any{"NAME", "SESSION", "STARTED", "VERSION", "RUNNING", "QUEUES", "HANDLERS", "SKEW", "STATE"}
+				if labelled {
+					cells = append(cells, "LABELS")
 				}
-				pods, err := s.Pods(ctx)
-				if err != nil {
-					return err
-				}
-				result := make([]output.Merged, len(pods))
+				output.Row(w, cells...)
 				for i := range pods {
-					result[i] = output.Merged{First: pods[i], Second: output.SkewMS{Skew: output.Milliseconds(pods[i].Skew)}}
-				}
-				return env.Print(c, result, func(w io.Writer) {
-					labelled := slices.ContainsFunc(pods, func(p core.Pod) bool { return len(p.Labels) > 0 })
-					cells := []any{"NAME", "SESSION", "STARTED", "VERSION", "RUNNING", "QUEUES", "HANDLERS", "SKEW", "STATE"}
+					pod := &pods[i]
+					cells := []any{
+						pod.Name, pod.Session, explain.UTC(pod.Started), pod.Version, fmt.Sprintf("%d/%d", pod.Running, pod.Slots),
+						strings.Join(pod.Queues, ","), strings.Join(pod.Handlers, ","), pod.Skew.Round(time.Millisecond), health.PodState(pod, now),
+					}
 					if labelled {
-						cells = append(cells, "LABELS")
+						cells = append(cells, labelText(pod.Labels))
 					}
 					output.Row(w, cells...)
-					for i := range pods {
-						pod := &pods[i]
-						cells := []any{
-							pod.Name, pod.Session, explain.UTC(pod.Started), pod.Version, fmt.Sprintf("%d/%d", pod.Running, pod.Slots),
-							strings.Join(pod.Queues, ","), strings.Join(pod.Handlers, ","), pod.Skew.Round(time.Millisecond), health.PodState(pod, now),
-						}
-						if labelled {
-							cells = append(cells, labelText(pod.Labels))
-						}
-						output.Row(w, cells...)
-					}
-				})
+				}
 			})
-		},
+		}),
 	}
 }
 

@@ -34,25 +34,21 @@ change the exit code; use belfry doctor for a check.
 
   belfry queues
   belfry queues --output json`,
-		Flags:       cmdutil.GlobalFlags(),
-		Action:      env.Action(run),
+		Flags: cmdutil.GlobalFlags(),
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			queues, err := s.Queues(ctx)
+			if err != nil {
+				return err
+			}
+			now, err := s.Now(ctx)
+			if err != nil {
+				return err
+			}
+			reports := health.QueueReports(queues)
+			return env.Print(c, reports, func(w io.Writer) { writeTable(w, reports, now) })
+		}),
 		Subcommands: []*cli.Command{setCommand(env), clearCommand(env)},
 	}
-}
-
-func run(env *cmdutil.Env, c *cli.Context) error {
-	return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-		queues, err := s.Queues(ctx)
-		if err != nil {
-			return err
-		}
-		now, err := s.Now(ctx)
-		if err != nil {
-			return err
-		}
-		reports := health.QueueReports(queues)
-		return env.Print(c, reports, func(w io.Writer) { writeTable(w, reports, now) })
-	})
 }
 
 func writeTable(w io.Writer, queues []health.QueueReport, now time.Time) {

@@ -40,13 +40,7 @@ quorum.
 					return err
 				}
 				list := listMembers(&status)
-				if err := env.Print(c, list, list.table); err != nil {
-					return err
-				}
-				if list.Leader == "" || list.Answering < list.Needed {
-					return cmdutil.ErrReported
-				}
-				return nil
+				return env.PrintCheck(c, list, list.table, list.Leader == "" || list.Answering < list.Needed)
 			})
 		},
 	}

@@ -30,13 +30,7 @@ cannot be verified.
 					return err
 				}
 				v := compareDigests(digests)
-				if err := env.Print(c, v, v.table); err != nil {
-					return err
-				}
-				if !v.OK {
-					return cmdutil.ErrReported
-				}
-				return nil
+				return env.PrintCheck(c, v, v.table, !v.OK)
 			})
 		},
 	}

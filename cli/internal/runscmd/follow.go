@@ -26,13 +26,9 @@ const lateWrite = 2 * time.Minute
 
 // followRuns prints new runs and outcomes until ctx ends or --for elapses.
 func followRuns(env *cmdutil.Env, c *cli.Context, s client.Client, q *runQuery) error {
-	format, err := cmdutil.OutputFormat(c)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := cmdutil.ForContext(c)
 	defer cancel()
-	f := &follower{query: *q, out: &stream{w: env.Stdout, format: format}}
+	f := &follower{query: *q, out: &stream{w: env.Stdout, format: c.String(cmdutil.FlagOutput)}}
 	unreachable, warned := false, false
 	for ctx.Err() == nil {
 		begin := time.Now()

@@ -208,9 +208,6 @@ func changeNamed(env *cmdutil.Env, c *cli.Context, done string, act operation) e
 // changeAll applies act to each task and prints the changes. It continues after a task is refused,
 // and stops after any other error.
 func changeAll(env *cmdutil.Env, c *cli.Context, ids []string, done string, act operation) error {
-	if _, err := cmdutil.OutputFormat(c); err != nil {
-		return err
-	}
 	changes := []change{}
 	var refused []error
 	err := env.WithClient(c, func(ctx context.Context, s client.Client) error {

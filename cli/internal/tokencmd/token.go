@@ -101,25 +101,23 @@ func listCommand(env *cmdutil.Env) *cli.Command {
 		Usage:       "list the tokens, without their secrets",
 		Description: "  belfry token list",
 		Flags:       cmdutil.GlobalFlags(),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				tokens, err := s.Tokens(ctx)
-				if err != nil {
-					return err
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			tokens, err := s.Tokens(ctx)
+			if err != nil {
+				return err
+			}
+			now, err := s.Now(ctx)
+			if err != nil {
+				return err
+			}
+			return env.Print(c, append([]core.Token{}, tokens...), func(w io.Writer) {
+				output.Row(w, "NAME", "ROLE", "STATE", "CREATED BY", "SCOPE")
+				for i := range tokens {
+					t := &tokens[i]
+					output.Row(w, t.Name, t.Role, stateOf(t, now), t.By, scopeOf(t))
 				}
-				now, err := s.Now(ctx)
-				if err != nil {
-					return err
-				}
-				return env.Print(c, append([]core.Token{}, tokens...), func(w io.Writer) {
-					output.Row(w, "NAME", "ROLE", "STATE", "CREATED BY", "SCOPE")
-					for i := range tokens {
-						t := &tokens[i]
-						output.Row(w, t.Name, t.Role, stateOf(t, now), t.By, scopeOf(t))
-					}
-				})
 			})
-		},
+		}),
 	}
 }
 
@@ -159,16 +157,14 @@ func revokeCommand(env *cmdutil.Env) *cli.Command {
 		ArgsUsage:   "NAME",
 		Description: "The token stops working within 5 seconds, also in open dashboards.\n\n  belfry token revoke billing-ci",
 		Flags:       cmdutil.ChangeFlags(),
-		Action: func(c *cli.Context) error {
-			return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-				name := c.Args().First()
-				if err := s.RevokeToken(ctx, name); errors.Is(err, core.ErrNotFound) {
-					return fmt.Errorf("%w; use \"belfry token list\" to see all tokens", err)
-				} else if err != nil {
-					return err
-				}
-				return env.Print(c, map[string]string{"name": name, "change": "revoked"}, func(w io.Writer) { fmt.Fprintln(w, "revoked", output.Cell(name)) })
-			})
-		},
+		Action: env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+			name := c.Args().First()
+			if err := s.RevokeToken(ctx, name); errors.Is(err, core.ErrNotFound) {
+				return fmt.Errorf("%w; use \"belfry token list\" to see all tokens", err)
+			} else if err != nil {
+				return err
+			}
+			return env.Print(c, map[string]string{"name": name, "change": "revoked"}, func(w io.Writer) { fmt.Fprintln(w, "revoked", output.Cell(name)) })
+		}),
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -31,5 +32,5 @@ func warnOfHolds(env *cmdutil.Env, c *cli.Context, store core.Store) {
 	for _, cordon := range m.Cordons {
 		warnings = append(warnings, "pod "+cordon.Pod+" is cordoned; end the cordon with belfry maintenance uncordon")
 	}
-	printWarnings(env.Stderr, warnings)
+	output.Warnings(env.Stderr, warnings...)
 }

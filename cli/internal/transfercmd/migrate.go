@@ -70,7 +70,7 @@ func (r *migrationResult) table(w io.Writer) {
 	output.Row(w, "to", r.To, output.Plural(r.TargetPods, "pod"))
 	output.Row(w, "jobs", r.Jobs)
 	fmt.Fprintln(w)
-	printWarnings(w, r.Warnings)
+	output.Warnings(w, r.Warnings...)
 	for _, text := range r.Problems {
 		fmt.Fprintln(w, "problem:", output.Cell(text))
 	}
@@ -81,12 +81,6 @@ func (r *migrationResult) table(w io.Writer) {
 		fmt.Fprintln(w, "All jobs have moved. Point all clients at the new backend, and stop the old pods.")
 	default:
 		fmt.Fprintf(w, "The checks passed. Run the command without --dry-run to %s the migration.\n", r.Action)
-	}
-}
-
-func printWarnings(w io.Writer, warnings []string) {
-	for _, text := range warnings {
-		fmt.Fprintln(w, "warning:", output.Cell(text))
 	}
 }
 
@@ -120,7 +114,7 @@ func runMigrate(env *cmdutil.Env, c *cli.Context) error {
 			case c.Bool("dry-run"):
 				return errDryRun
 			case !c.Bool("yes") && plan.Action != core.MigrateNothing:
-				printWarnings(env.Stderr, plan.Warnings)
+				output.Warnings(env.Stderr, plan.Warnings...)
 				err = env.Confirm(c.Context, fmt.Sprintf("Move %s from %s to %s?", output.Plural(plan.Jobs, "job"), r.From, r.To), "add --yes")
 			}
 			started = err == nil
@@ -204,8 +198,8 @@ func runAbandon(env *cmdutil.Env, c *cli.Context) error {
 	}
 	takesBack := m != nil && (m.Role == core.MigrationSource || m.Reverses)
 	if takesBack {
-		printWarnings(env.Stderr, []string{m.Peer + " keeps its copies of the jobs, and its pods run them whenever it is reachable and has space; " +
-			"stop those pods permanently, or use --from and --to instead of --abandon, which can also move back from a full backend"})
+		output.Warnings(env.Stderr, m.Peer+" keeps its copies of the jobs, and its pods run them whenever it is reachable and has space; "+
+			"stop those pods permanently, or use --from and --to instead of --abandon, which can also move back from a full backend")
 	}
 	if m != nil && !c.Bool("yes") {
 		question := "Let this backend continue with only the jobs that it has now?"

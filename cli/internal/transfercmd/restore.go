@@ -91,7 +91,7 @@ func runRestore(env *cmdutil.Env, c *cli.Context) error {
 	}
 	warnOfHolds(env, c, store)
 	if result.TokenWarning != "" {
-		printWarnings(env.Stderr, []string{result.TokenWarning})
+		output.Warnings(env.Stderr, result.TokenWarning)
 	}
 	return env.Print(c, &result, func(w io.Writer) {
 		printRestored(w, &result)

@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
+	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -16,6 +17,6 @@ func warnOfTokens(env *cmdutil.Env, c *cli.Context, store core.Store, copied tim
 	ctx, cancel := cmdutil.WaitContext(c)
 	defer cancel()
 	if warning := transfer.TokenWarning(ctx, store, copied); warning != "" {
-		printWarnings(env.Stderr, []string{warning})
+		output.Warnings(env.Stderr, warning)
 	}
 }

@@ -41,22 +41,20 @@ command changes nothing and exits 1.
 
 // action returns an action that makes a change and then prints the status.
 func action(env *cmdutil.Env, change func(client.Client, context.Context) error) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		return env.WithClient(c, func(ctx context.Context, s client.Client) error {
-			if err := change(s, ctx); err != nil {
-				return err
+	return env.ClientAction(func(ctx context.Context, c *cli.Context, s client.Client) error {
+		if err := change(s, ctx); err != nil {
+			return err
+		}
+		u, err := s.Upgrade(ctx)
+		if err != nil {
+			return err
+		}
+		return env.Print(c, u, func(w io.Writer) {
+			output.Row(w, "level", u.Level)
+			output.Row(w, "latest", u.Latest)
+			for _, f := range health.Upgrade(u) {
+				fmt.Fprintf(w, "\n%s\n  do: %s\n", output.Cell(f.Problem), f.Remedy)
 			}
-			u, err := s.Upgrade(ctx)
-			if err != nil {
-				return err
-			}
-			return env.Print(c, u, func(w io.Writer) {
-				output.Row(w, "level", u.Level)
-				output.Row(w, "latest", u.Latest)
-				for _, f := range health.Upgrade(u) {
-					fmt.Fprintf(w, "\n%s\n  do: %s\n", output.Cell(f.Problem), f.Remedy)
-				}
-			})
 		})
-	}
+	})
 }
