@@ -49,7 +49,7 @@ func (v *comparisonRun) peer(ctx context.Context, t task) (figure.Figure, error)
 		return f, errors.New("cannot measure " + t.system.Name + ": the \"bench/peers\" program did not write exactly one result")
 	}
 	got := file.Figures[0]
-	v.peers[t.system.Name] = got.Subject
+	v.subjects[t.system.Name] = got.Subject
 	// Record the requested workload so that the figures are grouped together. The actual workload
 	// can differ: some schedulers run only one pod, and each search starts from its own job count.
 	asked := t.workload.Info()
@@ -60,12 +60,9 @@ func (v *comparisonRun) peer(ctx context.Context, t task) (figure.Figure, error)
 
 // peerArgs returns the command-line arguments for the program in bench/peers.
 func peerArgs(t task) []string {
-	w, arrival := t.workload, Boundary
-	if w.Spread {
-		arrival = Evenly
-	}
+	w := t.workload
 	return []string{
-		"-peer", t.system.Name, "-pods", strconv.Itoa(w.Pods), "-jobs", strconv.Itoa(w.Jobs), "-every", w.Every.String(), "-arrival", string(arrival),
+		"-peer", t.system.Name, "-pods", strconv.Itoa(w.Pods), "-jobs", strconv.Itoa(w.Jobs), "-every", w.Every.String(), "-arrival", w.Info().Arrival(),
 		"-for", w.Window.String(), "-warmup", w.Warmup.String(), "-handler-time", w.Handler.String(), "-concurrency", strconv.Itoa(w.Concurrency),
 		"-output", "json",
 	}

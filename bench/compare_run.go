@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,19 +17,15 @@ type comparisonRun struct {
 	file           *figure.File
 	begun          time.Time
 	planned, spent time.Duration             // estimated and actual duration of the finished runs
-	limits         map[string]float64        // store-only changes per second, by system name
-	facts          map[string][]figure.Fact  // store version and settings from earlier runs, by system name
-	peers          map[string]figure.Subject // descriptions of other schedulers from earlier runs, by name
-	putRates       map[string]float64        // jobs stored per second in earlier runs, by system name
+	subjects       map[string]figure.Subject // descriptions with the settings that earlier runs reported, by system name
 	overloaded     map[string]float64        // rate at which every repeat missed triggers, by seriesKey
 }
 
 func newComparisonRun(c *Comparison) *comparisonRun {
 	return &comparisonRun{
 		Comparison: c, begun: time.Now(),
-		file:   &figure.File{Format: figure.Format, Made: time.Now().UTC().Truncate(time.Second), Machine: ThisMachine()},
-		limits: map[string]float64{}, facts: map[string][]figure.Fact{}, peers: map[string]figure.Subject{}, putRates: map[string]float64{},
-		overloaded: map[string]float64{},
+		file:     &figure.File{Format: figure.Format, Made: time.Now().UTC().Truncate(time.Second), Machine: ThisMachine()},
+		subjects: map[string]figure.Subject{}, overloaded: map[string]float64{},
 	}
 }
 
@@ -109,9 +104,9 @@ func (v *comparisonRun) skip(t task) bool {
 
 // emptyFigure returns the figure for t without any measures.
 func (v *comparisonRun) emptyFigure(t task) figure.Figure {
-	subject, known := v.peers[t.system.Name]
+	subject, known := v.subjects[t.system.Name]
 	if !known {
-		subject = t.system.subject(v.Version, v.facts[t.system.Name])
+		subject = t.system.subject(v.Version, nil)
 	}
 	return figure.Figure{Subject: subject, Part: t.part, Workload: t.workload.Info(), Repeat: t.repeat}
 }
@@ -158,69 +153,46 @@ func (v *comparisonRun) run(ctx context.Context, t task) (figure.Figure, error) 
 		return v.peer(ctx, t)
 	}
 	c := v.Config
-	c.Address, c.PutRate = t.system.Address, v.putRates[t.system.Name]
-	if build := t.system.Build; build != "" {
-		c.Command = func(ctx context.Context) *exec.Cmd { return c.CommandOf(ctx, build) }
+	c.Address, c.PutRate = t.system.Address, v.highest(t.system, figure.PutPerSecond)
+	if t.system.Build != "" {
+		c.Command = withProgram(c.Command, t.system.Build)
 	}
-	m, notes, err := v.measure(ctx, c, t)
+	e := Experiment{Part: t.part, Workload: t.workload, Stall: v.Stall, Limits: v.Limits}
+	if t.part == figure.Ceiling {
+		e.Workload.Jobs = v.initialJobs(t)
+		c.Search = comparisonSearchEnd()
+		c.Search.Time = t.searchTime
+	}
+	result, err := e.Run(ctx, c)
+	if result.Facts != nil {
+		v.subjects[t.system.Name] = t.system.subject(v.Version, result.Facts)
+	}
+	m := result.Measures
+	if limit := v.highest(t.system, figure.LimitRate); t.part == figure.Ceiling && limit > 0 && m[figure.Changes] > 0 {
+		m[figure.LimitShare] = 100 * m[figure.CeilingRate] * m[figure.Changes] / limit
+	}
 	f := v.emptyFigure(t)
-	f.Measures, f.Notes = m, notes
+	f.Measures, f.Notes = m, result.Notes
 	return f, err
 }
 
-func (v *comparisonRun) measure(ctx context.Context, c Config, t task) (figure.Measures, []string, error) {
-	var rep *Report
-	var err error
-	switch t.part {
-	case figure.Limit:
-		return v.limit(ctx, c, t)
-	case figure.Ceiling:
-		return v.maxThroughput(ctx, c, t)
-	case figure.Tasks:
-		return v.oneOffTasks(ctx, c, t)
-	case figure.TakeOver:
-		rep, err = RunFault(ctx, c, t.workload, Fault{})
-	case figure.Stall:
-		rep, err = RunFault(ctx, c, t.workload, Fault{Freeze: v.Stall})
-	case figure.Daily, figure.Base, figure.Rate, figure.Jobs, figure.Pods, figure.Handler, figure.Payload:
-		rep, err = Run(ctx, c, t.workload)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	v.facts[t.system.Name] = rep.Store.Facts
-	v.putRates[t.system.Name] = max(v.putRates[t.system.Name], rep.PutRate)
-	m, notes := rep.Measures(), slices.Clone(rep.Notes)
-	if x := rep.Fault; x != nil {
-		notes = append(notes, x.What)
-		m[figure.GapMS] = x.GapMS
-		back := figure.TakeOverMS
-		if t.part == figure.Stall {
-			back = figure.RecoveryMS
+// highest returns the highest value of a measure in belfry's earlier runs on a system, or 0 if there
+// is none. It ignores the throughput searches.
+func (v *comparisonRun) highest(system Entrant, m figure.Measure) float64 {
+	most := 0.0
+	for _, f := range v.file.Figures {
+		if f.Subject.Name == figure.Belfry && f.Subject.Store == system.Name && f.Part != figure.Ceiling {
+			most = max(most, f.Measures[m])
 		}
-		m[back] = x.BackMS
 	}
-	return m, notes, nil
+	return most
 }
 
-func (v *comparisonRun) oneOffTasks(ctx context.Context, c Config, t task) (figure.Measures, []string, error) {
-	rep, err := RunTasks(ctx, c, t.workload)
-	if err != nil {
-		return nil, nil, err
+// withProgram returns a [Config.Command] that passes the same arguments to another binary.
+func withProgram(command func(context.Context) *exec.Cmd, path string) func(context.Context) *exec.Cmd {
+	return func(ctx context.Context) *exec.Cmd {
+		cmd := command(ctx)
+		cmd.Path, cmd.Args[0] = path, path
+		return cmd
 	}
-	v.facts[t.system.Name] = rep.Facts
-	return rep.Measures, rep.Notes, nil
-}
-
-func (v *comparisonRun) limit(ctx context.Context, c Config, t task) (figure.Measures, []string, error) {
-	l, err := MeasureLimits(ctx, c, t.workload, v.Limits)
-	if err != nil {
-		return nil, nil, err
-	}
-	v.limits[t.system.Name] = max(v.limits[t.system.Name], l.PerSecond)
-	m := figure.Measures{figure.LimitRate: l.PerSecond, figure.CommitP50: l.P50, figure.CommitP99: l.P99}
-	if l.CPU > 0 {
-		m[figure.LimitCPU] = 2000 * l.CPU
-	}
-	return m, []string{fmt.Sprintf("fastest with %d callers and batches of %d", l.Callers, l.Batch)}, nil
 }

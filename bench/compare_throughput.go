@@ -1,9 +1,6 @@
 package bench
 
 import (
-	"context"
-	"fmt"
-
 	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/internal/base/percentile"
 )
@@ -35,47 +32,4 @@ func (v *comparisonRun) initialJobs(t task) int {
 		jobs = 1000 * float64(v.file.Machine.Cores) / cpu * w.Every.Seconds()
 	}
 	return min(max(int(jobs), 1), MaxJobs)
-}
-
-// maxThroughput searches for the maximum throughput of a task.
-func (v *comparisonRun) maxThroughput(ctx context.Context, c Config, t task) (figure.Measures, []string, error) {
-	w := t.workload
-	w.Jobs = v.initialJobs(t)
-	c.Search = comparisonSearchEnd()
-	c.Search.Time = t.searchTime
-	rep, err := Ceiling(ctx, c, w, nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	m, facts, notes := rep.Measures()
-	if facts != nil {
-		v.facts[t.system.Name] = facts
-	}
-	if changes, limit := m[figure.Changes], v.limits[t.system.Name]; limit > 0 && changes > 0 {
-		m[figure.LimitShare] = 100 * rep.PerSecond * changes / limit
-	}
-	return m, notes, nil
-}
-
-// Measures converts the report to [figure.Measures]. It also returns facts and notes to display
-// with the measurements. The facts are the store's version and settings.
-func (rep *CeilingReport) Measures() (m figure.Measures, facts []figure.Fact, notes []string) {
-	m = figure.Measures{}
-	failed := Trial{Jobs: MaxJobs + 1}
-	for _, trial := range rep.Trials {
-		switch {
-		case trial.Passed && trial.Jobs == rep.Jobs:
-			m, facts = trial.Report.Measures(), trial.Report.Store.Facts
-		case !trial.Passed && trial.Jobs > rep.Jobs && trial.Jobs < failed.Jobs:
-			failed = trial
-		}
-	}
-	if failed.Jobs <= MaxJobs {
-		notes = append(notes, fmt.Sprintf("%.0f triggers per second were not sustained: %s", failed.PerSecond, failed.Reason))
-	}
-	m[figure.CeilingRate] = rep.PerSecond
-	if rep.Limited {
-		notes = append(notes, "the search ended before any trial failed, so the maximum throughput is higher than shown")
-	}
-	return m, facts, notes
 }

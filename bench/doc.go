@@ -7,9 +7,9 @@
 // more jobs to find the maximum throughput.
 //
 // [RunFault] kills a pod or freezes the store during the window. [MeasureLimits] measures the
-// throughput of the store without a scheduler. [RunTasks] measures one-off tasks. A [Comparison]
-// runs all of these on several systems in turn. Package figure defines the format of the results,
-// and package benchreport renders them.
+// throughput of the store without a scheduler. [RunTasks] measures one-off tasks. An [Experiment]
+// selects one of these, and a [Comparison] runs experiments on several systems in turn. Package
+// figure defines the format of the results, and package benchreport renders them.
 //
 // [Config.Command] creates the child processes. Each must call [Host], or [HostPeer] if another
 // scheduler runs the workload (see [Config.Peer]).

@@ -19,11 +19,10 @@ type Fault struct {
 
 // FaultReport describes the effect of a fault.
 type FaultReport struct {
-	What     string  `json:"what"`
-	BackMS   float64 `json:"back_ms"` // time from the kill or the end of the freeze to the last late start
-	GapMS    float64 `json:"gap_ms"`  // longest period without a handler start after the fault began
-	FrozenMS float64 `json:"frozen_ms,omitempty"`
-	LateMS   float64 `json:"late_ms"` // threshold above which a start counts as late
+	What     string
+	BackMS   float64 // time from the kill or the end of the freeze to the last late start
+	GapMS    float64 // longest period without a handler start after the fault began
+	FrozenMS float64 // 0 if a pod was killed
 }
 
 // lateAfter is the lateness above which a start is attributed to the fault. Starts without a fault
@@ -144,9 +143,7 @@ func (r *run) faultReport(t *tally) *FaultReport {
 		return nil
 	}
 	back, gap := t.cost(r.faultSpan, r.window.To)
-	return &FaultReport{
-		What: r.faultText, BackMS: millis(back), GapMS: millis(gap), FrozenMS: millis(r.faultSpan.length()), LateMS: millis(lateAfter),
-	}
+	return &FaultReport{What: r.faultText, BackMS: millis(back), GapMS: millis(gap), FrozenMS: millis(r.faultSpan.length())}
 }
 
 // cost returns the recovery time and the longest gap. The recovery time (back) runs from the end of

@@ -2,11 +2,13 @@ package bench
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/timing"
@@ -127,7 +129,9 @@ func TestRelease_Limits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got.PerSecond <= 0 || got.Batch == 0 || got.Callers == 0 || got.P50 <= 0 || got.P99 < got.P50 {
+		var callers, batch int
+		_, err = fmt.Sscanf(strings.Join(got.Notes, "\n"), "fastest with %d callers and batches of %d", &callers, &batch)
+		if m := got.Measures; err != nil || m[figure.LimitRate] <= 0 || batch == 0 || callers == 0 || m[figure.CommitP50] <= 0 || m[figure.CommitP99] < m[figure.CommitP50] {
 			t.Errorf("%s: %+v", address, got)
 		}
 	}

@@ -1,10 +1,49 @@
 package bench
 
-import "github.com/belfry-io/belfry/bench/figure"
+import (
+	"fmt"
+
+	"github.com/belfry-io/belfry/bench/figure"
+)
 
 // minJobsForMemory is the number of jobs above which their memory in the pods can be distinguished
 // from normal fluctuation.
 const minJobsForMemory = 10_000
+
+func (r *Report) result() Result {
+	result := Result{Measures: r.Measures(), Facts: r.Store.Facts, Notes: r.Notes}
+	if x := r.Fault; x != nil {
+		back := figure.TakeOverMS
+		if x.FrozenMS > 0 {
+			back = figure.RecoveryMS
+		}
+		result.Measures[back], result.Measures[figure.GapMS] = x.BackMS, x.GapMS
+		result.Notes = append(result.Notes, x.What)
+	}
+	return result
+}
+
+// result returns the maximum throughput with the measures of the largest trial that passed.
+func (c *CeilingReport) result() Result {
+	result := Result{Measures: figure.Measures{}}
+	failed := Trial{Jobs: MaxJobs + 1}
+	for _, trial := range c.Trials {
+		switch {
+		case trial.Passed && trial.Jobs == c.Jobs:
+			result = trial.Report.result()
+		case !trial.Passed && trial.Jobs > c.Jobs && trial.Jobs < failed.Jobs:
+			failed = trial
+		}
+	}
+	result.Measures[figure.CeilingRate] = c.PerSecond
+	if failed.Jobs <= MaxJobs {
+		result.Notes = append(result.Notes, fmt.Sprintf("%.0f triggers per second were not sustained: %s", failed.PerSecond, failed.Reason))
+	}
+	if c.Limited {
+		result.Notes = append(result.Notes, "the search ended before any trial failed, so the maximum throughput is higher than shown")
+	}
+	return result
+}
 
 // Measures returns the report's results as a [figure.Measures] map.
 func (r *Report) Measures() figure.Measures {

@@ -25,7 +25,7 @@ type Report struct {
 	Pods     []Share  `json:"pods"`
 	Cost     Cost     `json:"cost"`
 
-	Fault  *FaultReport `json:"fault,omitempty"`
+	Fault  *FaultReport `json:"-"`                // set only by RunFault
 	Memory *Memory      `json:"memory,omitempty"` // set if Workload.Idle is not zero
 	Idle   *Cost        `json:"idle,omitempty"`   // resource use while no job is due
 	Counts *core.Counts `json:"counts,omitempty"` // the scheduler's own outcome totals for the whole run; set only if triggers are missing

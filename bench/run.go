@@ -34,11 +34,6 @@ type Config struct {
 	// [Host]. [Run] talks to the process over its standard input and output.
 	Command func(ctx context.Context) *exec.Cmd
 
-	// CommandOf is like the Command field, but the returned command runs the belfry binary at the
-	// given path. CommandOf is required only for a [Comparison] in which a system under test has
-	// its own binary (see [Entrant.Build]).
-	CommandOf func(ctx context.Context, build string) *exec.Cmd
-
 	Wait     time.Duration                    // timeout for opening the store and for cleaning up
 	PutRate  float64                          // jobs stored per second in earlier runs, used to plan the start time; 0 if unknown
 	Peer     *Peer                            // another scheduler to run the workload; nil for belfry
@@ -96,20 +91,15 @@ func newRun(c Config, w Workload) *run {
 }
 
 // runSteps starts the cluster, runs the steps in order and returns the report.
-func (r *run) runSteps(ctx context.Context, steps ...func(context.Context) error) (report *Report, err error) {
-	err = r.withCluster(ctx, func(ctx context.Context) (err error) {
+func (r *run) runSteps(ctx context.Context, steps ...func(context.Context) error) (*Report, error) {
+	return r.withCluster(ctx, func(ctx context.Context) (*Report, error) {
 		for _, step := range steps {
 			if err := step(ctx); err != nil {
-				return err
+				return nil, err
 			}
 		}
-		report, err = r.report(ctx)
-		return err
+		return r.report(ctx)
 	})
-	if err != nil {
-		return nil, err
-	}
-	return report, nil
 }
 
 // A run holds the state of one benchmark run.
@@ -152,16 +142,24 @@ type measured struct {
 	memory  int64    // private memory of the largest pod at the end; 0 if unknown
 }
 
-// withCluster starts the store and the pods, calls do, and cleans up.
-func (r *run) withCluster(ctx context.Context, do func(context.Context) error) error {
-	err := errors.Join(r.launchAndRun(ctx, do), r.cleanUp(context.WithoutCancel(ctx)))
-	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("the benchmark was interrupted, so there is no report: %w", context.Cause(ctx)) // any other error was caused by the interruption
+// withCluster starts the store and the pods, calls do, and cleans up. It returns the result of do
+// only if all of these succeed.
+func (r *run) withCluster[T any](ctx context.Context, do func(context.Context) (T, error)) (T, error) {
+	var result, none T
+	err := r.start(ctx)
+	if err == nil {
+		result, err = do(ctx)
 	}
-	return err
+	switch err = errors.Join(err, r.cleanUp(context.WithoutCancel(ctx))); {
+	case err == nil:
+		return result, nil
+	case ctx.Err() != nil:
+		return none, fmt.Errorf("the benchmark was interrupted, so there is no report: %w", context.Cause(ctx)) // any other error was caused by the interruption
+	}
+	return none, err
 }
 
-func (r *run) launchAndRun(ctx context.Context, do func(context.Context) error) (err error) {
+func (r *run) start(ctx context.Context) (err error) {
 	if err := r.open(ctx); err != nil {
 		return err
 	}
@@ -169,10 +167,7 @@ func (r *run) launchAndRun(ctx context.Context, do func(context.Context) error) 
 	if r.fleet, r.ready, err = launch(ctx, r.Command, r.startRequests()); err != nil {
 		return err
 	}
-	if err := r.connect(ctx); err != nil {
-		return err
-	}
-	return do(ctx)
+	return r.connect(ctx)
 }
 
 // open prepares the run's namespace in the store and the directory for execution records.

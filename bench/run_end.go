@@ -68,16 +68,21 @@ func (r *run) report(ctx context.Context) (*Report, error) {
 			return nil, err
 		}
 	}
-	var facts []figure.Fact
-	if m := r.target.meter(); m != nil {
-		var err error
-		if facts, err = m.Facts(ctx); err != nil {
-			return nil, err
-		}
+	facts, err := r.facts(ctx)
+	if err != nil {
+		return nil, err
 	}
 	rep := r.compose(t, facts)
 	rep.Counts, rep.MissingByCause = explained.Counts, explained.Causes
 	return rep, nil
+}
+
+// facts returns the version and settings of the store's server, or nil if it cannot be measured.
+func (r *run) facts(ctx context.Context) ([]figure.Fact, error) {
+	if m := r.target.meter(); m != nil {
+		return m.Facts(ctx)
+	}
+	return nil, nil
 }
 
 // cleanUp stops any remaining processes and removes the run's keys and files.

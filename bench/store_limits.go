@@ -5,18 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"time"
-)
 
-// Limits holds the throughput and latency of a store, measured without a scheduler. See
-// [MeasureLimits].
-type Limits struct {
-	PerSecond float64 `json:"changes_per_second"` // highest throughput of all the loads that were tried
-	Batch     int     `json:"batch"`              // changes per batch in the fastest load
-	Callers   int     `json:"callers"`            // concurrent clients in the fastest load, across all processes
-	CPU       float64 `json:"cpu_s_per_change"`   // CPU of clients and store in the fastest load; 0 if unknown
-	P50       float64 `json:"commit_p50_ms"`      // latency of sequential single changes
-	P99       float64 `json:"commit_p99_ms"`
-}
+	"github.com/belfry-io/belfry/bench/figure"
+)
 
 // A loadShape is a combination of concurrency and batch size.
 type loadShape struct{ callers, batch int } // callers is per process
@@ -31,40 +22,45 @@ func loadShapes() []loadShape { return []loadShape{{1, 128}, {2, 256}, {4, 500}}
 //
 // MeasureLimits starts one client process for each pod in the workload. With the memory store, it
 // starts only one process.
-func MeasureLimits(ctx context.Context, c Config, w Workload, length time.Duration) (*Limits, error) {
+func MeasureLimits(ctx context.Context, c Config, w Workload, length time.Duration) (Result, error) {
 	if err := w.Validate(); err != nil {
-		return nil, err
+		return Result{}, err
 	}
 	r := newRun(c, w)
 	r.bare = true
-	limits := &Limits{}
-	err := r.withCluster(ctx, func(ctx context.Context) error { return r.limits(ctx, limits, length) })
-	return limits, err
+	return r.withCluster(ctx, func(ctx context.Context) (Result, error) { return r.limits(ctx, length) })
 }
 
-func (r *run) limits(ctx context.Context, limits *Limits, length time.Duration) error {
+// limits measures the latency of sequential single changes, and the throughput and CPU time of the
+// fastest load.
+func (r *run) limits(ctx context.Context, length time.Duration) (Result, error) {
 	r.Progress("measuring single commits")
 	one, _, err := r.measureLoad(ctx, loadShape{1, 1}, length, 1)
 	if err != nil {
-		return err
+		return Result{}, err
 	}
-	limits.P50, limits.P99 = one[0].P50, one[0].P99
+	m := figure.Measures{figure.LimitRate: 0, figure.CommitP50: one[0].P50, figure.CommitP99: one[0].P99}
+	var notes []string
 	for _, by := range loadShapes() {
 		r.Progress("measuring batches of %d with %d callers in each of %d processes", by.batch, by.callers, len(r.fleet.procs))
 		responses, cpu, err := r.measureLoad(ctx, by, length, len(r.fleet.procs))
 		if err != nil {
-			return err
+			return Result{}, err
 		}
 		rate, changes := 0.0, 0
 		for _, a := range responses {
 			rate += float64(a.Changes) / a.Seconds
 			changes += a.Changes
 		}
-		if rate > limits.PerSecond {
-			limits.PerSecond, limits.Batch, limits.Callers, limits.CPU = rate, by.batch, by.callers*len(responses), cpu/float64(changes)
+		if rate > m[figure.LimitRate] {
+			m[figure.LimitRate], m[figure.LimitCPU] = rate, 2000*cpu/float64(changes)
+			notes = []string{fmt.Sprintf("fastest with %d callers and batches of %d", by.callers*len(responses), by.batch)}
 		}
 	}
-	return nil
+	if m[figure.LimitCPU] == 0 { // the platform does not report CPU time
+		delete(m, figure.LimitCPU)
+	}
+	return Result{Measures: m, Notes: notes}, nil
 }
 
 // measureLoad runs a load on the given number of processes. It returns their responses and the
@@ -73,18 +69,14 @@ func (r *run) measureLoad(ctx context.Context, by loadShape, length time.Duratio
 	if _, err = r.sendLoad(ctx, by, 0, processes); err != nil {
 		return nil, 0, err
 	}
-	before, err := readMeter(ctx, r.target.meter())
+	server, _, err := r.storeUsage(ctx, func() (err error) {
+		responses, err = r.sendLoad(ctx, by, length, processes)
+		return err
+	})
 	if err != nil {
 		return nil, 0, err
 	}
-	if responses, err = r.sendLoad(ctx, by, length, processes); err != nil {
-		return nil, 0, err
-	}
-	after, err := readMeter(ctx, r.target.meter())
-	if err != nil {
-		return nil, 0, err
-	}
-	cpu = after.CPU - before.CPU
+	cpu = server.CPU
 	for _, a := range responses {
 		cpu += a.CPU
 	}

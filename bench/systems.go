@@ -18,7 +18,7 @@ type Entrant struct {
 	Address string // store address, in the format of [Config.Address]
 	Program string // program that benchmarks the scheduler called Name, such as bench/peers; empty for belfry
 
-	Build string // path of another belfry binary that runs the pods; empty for this binary
+	Build string // path of another belfry binary that replaces the program of [Config.Command]; empty for this binary
 }
 
 // ParseEntrant parses the name or address of a system under test, such as "memory", "redis",

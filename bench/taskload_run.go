@@ -24,23 +24,23 @@ type taskLoadRun struct {
 	measures  figure.Measures
 }
 
-func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error) {
+func runTaskLoad(ctx context.Context, c Config, w Workload) (Result, error) {
 	spec, maxMembers := w.taskLoad(), MaxPods
 	if spec.eager {
 		maxMembers = w.Pods // a further member would run tasks too
 	}
 	members, err := raftMembers(c.Address, maxMembers)
 	if err != nil {
-		return nil, err
+		return Result{}, err
 	}
 	if c.Address == "raft" {
 		members, c.Address = w.Pods, fmt.Sprint("raft:", w.Pods)
 	}
 	if spec.belfryOnly() && c.Peer != nil {
-		return nil, fmt.Errorf("the %s workload runs only on belfry; choose another workload", spec.name)
+		return Result{}, fmt.Errorf("the %s workload runs only on belfry; choose another workload", spec.name)
 	}
 	if spec.redisOnly && !spec.runsOn(Entrant{Address: c.Address}) {
-		return nil, fmt.Errorf("the %s workload runs only on Redis; choose another workload", spec.name)
+		return Result{}, fmt.Errorf("the %s workload runs only on Redis; choose another workload", spec.name)
 	}
 	firstPod := 0
 	if spec.raftClients {
@@ -59,14 +59,13 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 		producer = r.w.Pods - len(r.guests)
 		r.w.Pods++
 	}
-	rep := &TaskReport{}
 
 	limit := r.maxLifetime()
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the workload exceeded its time limit of %v", limit))
 	defer cancel()
-	err = r.withCluster(ctx, func(ctx context.Context) (err error) {
+	return r.withCluster(ctx, func(ctx context.Context) (Result, error) {
 		if err := r.checkSupport(); err != nil {
-			return err
+			return Result{}, err
 		}
 		r.producer = r.fleet.procs[producer]
 		r.pods = r.fleet
@@ -74,18 +73,11 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (*TaskReport, error)
 			r.pods = &fleet{procs: r.fleet.procs[firstPod : firstPod+w.Pods-len(r.guests)]}
 		}
 		if err := spec.run(r, ctx); err != nil {
-			return err
+			return Result{}, err
 		}
-		if m := r.target.meter(); m != nil {
-			rep.Facts, err = m.Facts(ctx)
-		}
-		return err
+		facts, err := r.facts(ctx)
+		return Result{Measures: r.measures, Facts: facts, Notes: r.problems}, err
 	})
-	if err != nil {
-		return nil, err
-	}
-	rep.Measures, rep.Notes = r.measures, r.problems
-	return rep, nil
 }
 
 // checkSupport returns an error if the backend or the pods' program cannot run the workload.

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/belfry-io/belfry/bench/figure"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -25,13 +24,6 @@ const (
 	taskTime = 300 * time.Microsecond
 )
 
-// A TaskReport holds the results of [RunTasks].
-type TaskReport struct {
-	Measures figure.Measures
-	Facts    []figure.Fact // the store's version and settings
-	Notes    []string
-}
-
 // RunTasks benchmarks one-off tasks. The first pod submits the tasks from 64 goroutines, and all
 // pods run them with an empty handler. The default workload, "mixed", has three phases:
 //
@@ -45,15 +37,15 @@ type TaskReport struct {
 //
 // RunTasks ignores the workload's Spread, Payload, Handler and Idle. It returns errors as [Run]
 // does. Missing and duplicate executions are not errors; the report counts them.
-func RunTasks(ctx context.Context, c Config, w Workload) (*TaskReport, error) {
+func RunTasks(ctx context.Context, c Config, w Workload) (Result, error) {
 	if w.TaskLoad == mixedLoad {
 		w.TaskLoad = ""
 	}
 	if err := w.Validate(); err != nil {
-		return nil, err
+		return Result{}, err
 	}
 	if w.Tasks == 0 {
-		return nil, &core.FieldError{Field: "tasks", Problem: "the number of tasks is 0", Remedy: "use 1 or more"}
+		return Result{}, &core.FieldError{Field: "tasks", Problem: "the number of tasks is 0", Remedy: "use 1 or more"}
 	}
 	return runTaskLoad(ctx, c, w)
 }

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -114,4 +115,37 @@ func (r *run) othersCPU(m *measured) *float64 {
 		own += h.CPU
 	}
 	return new(max(*m.machine-own, 0))
+}
+
+// storeUsage returns the resources that the store uses while do runs, and that period.
+func (r *run) storeUsage(ctx context.Context, do func() error) (Reading, span, error) {
+	before, err := r.readStore(ctx)
+	if err != nil {
+		return Reading{}, span{}, err
+	}
+	from := time.Now()
+	if err := do(); err != nil {
+		return Reading{}, span{}, err
+	}
+	after, err := r.readStore(ctx)
+	return after.minus(before), span{From: from, To: time.Now()}, err
+}
+
+// readStore returns the store's counters. Raft has no server to report them, so they come from the
+// members' processes and from the proxies in front of the members. They are zero without proxies.
+func (r *run) readStore(ctx context.Context) (Reading, error) {
+	cluster, embedded := r.target.(*raftTarget)
+	if !embedded {
+		return readMeter(ctx, r.target.meter())
+	}
+	var total Reading
+	for i, proxy := range cluster.proxies {
+		a, err := r.fleet.procs[i].call(ctx, request{CPU: true})
+		if err != nil {
+			return Reading{}, fmt.Errorf("cannot read the CPU time of a Raft member: %w", err)
+		}
+		total.CPU += a.CPU
+		total.BytesOut += proxy.ReplyBytes()
+	}
+	return total, nil
 }

@@ -196,6 +196,14 @@ func (w Workload) PodsText() string {
 	return fmt.Sprintf("%d pods", w.Pods)
 }
 
+// Arrival returns the command-line name of the pattern of the fire times.
+func (w Workload) Arrival() string {
+	if w.Spread {
+		return "spread"
+	}
+	return "boundary"
+}
+
 // ArrivalText describes the pattern of the fire times.
 func (w Workload) ArrivalText() string {
 	if w.Spread {

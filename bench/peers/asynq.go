@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -71,7 +72,7 @@ func asynqSettings(w *bench.Workload, more ...string) []figure.Fact {
 // field, and intervals longer than a second count from the manager's start time.
 func checkAsynq(w *bench.Workload) error {
 	if w.Spread {
-		return cannotError("asynq does not support sub-second fire times; use -arrival boundary")
+		return errors.New("asynq does not support sub-second fire times; use -arrival boundary")
 	}
 	_, err := asynqSpec(w.Every)
 	return err
@@ -84,7 +85,7 @@ func asynqSpec(every time.Duration) (string, error) {
 	case every < time.Hour && every%time.Minute == 0 && time.Hour%every == 0:
 		return fmt.Sprintf("*/%d * * * *", every/time.Minute), nil
 	}
-	return "", cannotError(fmt.Sprintf("asynq cannot fire on multiples of %v; use 1s or a number of minutes that divides an hour", every))
+	return "", fmt.Errorf("asynq cannot fire on multiples of %v; use 1s or a number of minutes that divides an hour", every)
 }
 
 // asynqJobs provides the periodic tasks to a manager.

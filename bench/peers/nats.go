@@ -30,7 +30,7 @@ func natsPeer() peer {
 		name: "nats", about: "NATS JetStream work queue; only for -task-workload", module: "github.com/nats-io/nats.go", store: jetStream,
 		settings: settings, open: startNATS,
 		check: func(*bench.Workload) error {
-			return cannotError("the benchmark has no setup for recurring jobs on NATS")
+			return errors.New("the benchmark has no setup for recurring jobs on NATS")
 		},
 		runTasks: runNATSTasks, taskSettings: settings, taskLoads: []string{"submit", "drain", "enqueue"},
 	}

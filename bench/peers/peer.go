@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"time"
@@ -23,7 +24,7 @@ type peer struct {
 
 	settings func(w *bench.Workload) []figure.Fact
 	notes    []string                      // caveats for interpreting the results
-	check    func(w *bench.Workload) error // rejects unsupported workloads; nil accepts all
+	check    func(w *bench.Workload) error // rejects unsupported workloads, which are skipped; nil accepts all
 
 	open    func(ctx context.Context) (bench.PeerStore, error) // starts the store; if nil, package bench starts it
 	settled func(ctx context.Context, address string) error    // waits for coordination such as a leader election; may be nil
@@ -33,12 +34,6 @@ type peer struct {
 	taskSettings func(w *bench.Workload) []figure.Fact
 	taskLoads    []string // supported values of Workload.TaskLoad; "" is the mixed workload
 }
-
-// A cannotError means that a peer does not support the workload. The run is skipped rather than
-// failed.
-type cannotError string
-
-func (e cannotError) Error() string { return string(e) }
 
 // storeKind is the kind of server that a peer needs.
 type storeKind string
@@ -61,12 +56,12 @@ func (p *peer) forTasks() peer {
 	t := *p
 	t.notes, t.check = nil, nil
 	if p.runTasks == nil {
-		t.check = func(*bench.Workload) error { return cannotError("the task benchmark has no setup for " + p.name) }
+		t.check = func(*bench.Workload) error { return fmt.Errorf("the task benchmark has no setup for %s", p.name) }
 	} else {
 		t.settings = p.taskSettings
 		t.check = func(w *bench.Workload) error {
 			if !slices.Contains(t.taskLoads, w.TaskLoad) {
-				return cannotError("the " + cmp.Or(w.TaskLoad, "mixed") + " workload has no setup for " + t.name)
+				return fmt.Errorf("the %s workload has no setup for %s", cmp.Or(w.TaskLoad, "mixed"), t.name)
 			}
 			return nil
 		}
@@ -85,13 +80,12 @@ func (p *peer) config() bench.Config {
 	return c
 }
 
-// subject describes p for a figure, including the version and settings that its store reported.
-func (p *peer) subject(w *bench.Workload, told []figure.Fact) figure.Subject {
+// subject describes p for a figure.
+func (p *peer) subject(w *bench.Workload) figure.Subject {
 	s := figure.Subject{Name: p.name, Version: bench.ModuleVersion(p.module), Settings: p.settings(w)}
 	if p.store != noStore {
 		s.Store = p.storeName()
 	}
-	s.Tell(told)
 	return s
 }
 

@@ -227,9 +227,9 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-// TestTasks checks that each arrival pattern gets a base task and that several job counts add a
-// sweep.
-func TestTasks(t *testing.T) {
+// TestExperiments checks that each arrival pattern gets a base experiment and that several job counts
+// add a sweep.
+func TestExperiments(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                            "base 1000 false 4",
 		"-arrival both":               "base 1000 false 4, base 1000 true 4",
@@ -243,8 +243,8 @@ func TestTasks(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got []string
-		for _, task := range o.tasks(&o.peers[0]) {
-			got = append(got, fmt.Sprint(task.part, " ", task.workload.Jobs, " ", task.workload.Spread, " ", task.workload.Pods))
+		for _, e := range o.experiments(&o.peers[0]) {
+			got = append(got, fmt.Sprint(e.Part, " ", e.Workload.Jobs, " ", e.Workload.Spread, " ", e.Workload.Pods))
 		}
 		if strings.Join(got, ", ") != want {
 			t.Errorf("%s: got %v, want %s", args, got, want)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os/exec"
@@ -38,7 +39,7 @@ func temporalPeers() []peer {
 		notes: []string{"uses the development server with in-memory SQLite; Temporal is designed for long workflows, not for short jobs every second"},
 		check: func(w *bench.Workload) error {
 			if w.Spread || w.Every%time.Second != 0 {
-				return cannotError("Temporal schedules support only whole seconds")
+				return errors.New("the schedules of Temporal support only whole seconds")
 			}
 			return nil
 		},

@@ -147,7 +147,7 @@ func newComparison(env *cmdutil.Env, c *cli.Context) (*bench.Comparison, error) 
 	}
 	// A comparison kills pods on purpose, so --quiet suppresses the warnings of the remaining pods.
 	out := &bench.Comparison{
-		Config:  bench.Config{Open: env.OpenStore, Command: hostProcess(env, hostCommandName, "--quiet"), CommandOf: otherBuildProcess(env), Wait: c.Duration(cmdutil.FlagWait), Programs: benchPrograms(env)},
+		Config:  bench.Config{Open: env.OpenStore, Command: hostProcess(env, hostCommandName, "--quiet"), Wait: c.Duration(cmdutil.FlagWait), Programs: benchPrograms(env)},
 		Version: env.Version, Arrivals: arrivalsOf(c.String("arrival")), SweepArrivals: arrivalsOf(c.String("sweep-arrival")),
 		Repeats: c.Int("repeat"), Others: c.Int("sweep-repeat"), CeilingArrivals: arrivalsOf(c.String("ceiling-arrival")),
 		Workload: bench.Workload{

@@ -51,12 +51,3 @@ func hostProcess(env *cmdutil.Env, args ...string) func(context.Context) *exec.C
 		return cmd
 	}
 }
-
-// otherBuildProcess returns a function that prepares a host process from another build of belfry.
-func otherBuildProcess(env *cmdutil.Env) func(context.Context, string) *exec.Cmd {
-	return func(ctx context.Context, build string) *exec.Cmd {
-		cmd := exec.CommandContext(ctx, build, hostCommandName, "--quiet")
-		cmd.Stderr = env.Stderr
-		return cmd
-	}
-}

@@ -114,11 +114,7 @@ func runText(x bench.Progress) string {
 	if x.Part == figure.Tasks {
 		return fmt.Sprintf("%s, %d tasks, repeat %d", x.Entrant, x.Workload.Tasks, x.Repeat)
 	}
-	arrival := bench.Boundary
-	if x.Workload.Spread {
-		arrival = bench.Evenly
-	}
-	return fmt.Sprintf("%s, %s, %d jobs every %s, %s, repeat %d", x.Entrant, x.Part, x.Workload.Jobs, time.Duration(x.Workload.EverySeconds*float64(time.Second)), arrival, x.Repeat)
+	return fmt.Sprintf("%s, %s, %d jobs every %s, %s, repeat %d", x.Entrant, x.Part, x.Workload.Jobs, time.Duration(x.Workload.EverySeconds*float64(time.Second)), x.Workload.Arrival(), x.Repeat)
 }
 
 func roundSeconds(d time.Duration) string { return d.Round(time.Second).String() }
