@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
-	"github.com/belfry-io/belfry/core"
 )
 
 // A Comparison is a benchmark of several systems under test. Each system runs the same base
@@ -82,19 +82,14 @@ const maxRepeats = 100
 // Validate checks the comparison. It returns one [*core.FieldError] per problem, joined into a
 // single error.
 func (c *Comparison) Validate() error {
-	var errs []error
-	refuse := func(wrong bool, field, problem, remedy string) {
-		if wrong {
-			errs = append(errs, &core.FieldError{Field: field, Problem: problem, Remedy: remedy})
-		}
-	}
-	refuse(len(c.Entrants) == 0, "backends", "the list is empty", "specify at least one backend")
-	refuse(c.Repeats < 0 || c.Repeats == 0 && c.Tasks == 0 && len(c.TaskLoads) == 0 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d, or 0 together with tasks or task workloads", maxRepeats))
-	refuse(c.Others < 0 || c.Others > maxRepeats, "sweep-repeat", fmt.Sprintf("%d is out of range", c.Others), fmt.Sprintf("use 1 to %d", maxRepeats))
-	refuse(c.TaskRepeats < 0 || c.TaskRepeats > maxRepeats, "task-repeat", fmt.Sprintf("%d is out of range", c.TaskRepeats), fmt.Sprintf("use 1 to %d", maxRepeats))
-	refuse(c.TaskPods < 0 || c.TaskPods > MaxPods, "task-pods", fmt.Sprintf("%d is out of range", c.TaskPods), fmt.Sprintf("use 1 to %d", MaxPods))
+	var errs fieldErrors
+	errs.refuse(len(c.Entrants) == 0, "backends", "the list is empty", "specify at least one backend")
+	errs.refuse(c.Repeats < 0 || c.Repeats == 0 && c.Tasks == 0 && len(c.TaskLoads) == 0 || c.Repeats > maxRepeats, "repeat", fmt.Sprintf("%d is out of range", c.Repeats), fmt.Sprintf("use 1 to %d, or 0 together with tasks or task workloads", maxRepeats))
+	errs.within("sweep-repeat", cmp.Or(c.Others, 1), 1, maxRepeats)
+	errs.within("task-repeat", cmp.Or(c.TaskRepeats, 1), 1, maxRepeats)
+	errs.within("task-pods", cmp.Or(c.TaskPods, 1), 1, MaxPods)
 	for _, a := range slices.Concat(c.Arrivals, c.SweepArrivals, c.CeilingArrivals) {
-		refuse(a != Boundary && a != Evenly, "arrival", fmt.Sprintf("%q is not an arrival pattern", a), "use boundary, spread or both")
+		errs.refuse(a != Boundary && a != Evenly, "arrival", fmt.Sprintf("%q is not an arrival pattern", a), "use boundary, spread or both")
 	}
 	processes := c.Workload.Pods
 	hasMixed := c.Tasks != 0 || slices.ContainsFunc(c.TaskLoads, func(l TaskLoad) bool { return l.Name == mixedLoad })
@@ -103,10 +98,10 @@ func (c *Comparison) Validate() error {
 	}
 	for i, e := range c.Entrants {
 		again := slices.ContainsFunc(c.Entrants[:i], func(x Entrant) bool { return x.Name == e.Name })
-		refuse(again, "backends", e.Name+" is listed twice", "give them different names, as in NAME=URL")
-		refuse(!e.fits(processes), "backends", fmt.Sprintf("%d pods are too few for %s", c.Workload.Pods, e.Name), "use more pods, or fewer members")
+		errs.refuse(again, "backends", e.Name+" is listed twice", "give them different names, as in NAME=URL")
+		errs.refuse(!e.fits(processes), "backends", fmt.Sprintf("%d pods are too few for %s", c.Workload.Pods, e.Name), "use more pods, or fewer members")
 	}
-	refuse(len(c.TaskLoads) > 0 && len(c.tasks()) == 0, "task-workloads", "no selected system supports these workloads", `add Redis, etcd or "raft:3" to the backends`)
+	errs.refuse(len(c.TaskLoads) > 0 && len(c.tasks()) == 0, "task-workloads", "no selected system supports these workloads", `add Redis, etcd or "raft:3" to the backends`)
 	for _, t := range c.tasks() {
 		if err := t.workload.Validate(); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", t.part, err))

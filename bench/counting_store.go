@@ -30,12 +30,6 @@ func (c calls) plus(d calls) calls {
 // requests returns the total number of calls.
 func (c calls) requests() int64 { return c.Apply + c.Due + c.Get + c.Sessions }
 
-func (c calls) minus(d calls) calls {
-	return c.plus(calls{
-		Apply: -d.Apply, Ops: -d.Ops, Conflicts: -d.Conflicts, Uncertain: -d.Uncertain, Due: -d.Due, Entries: -d.Entries, Get: -d.Get, Sessions: -d.Sessions,
-	})
-}
-
 // A countingStore wraps a store and counts the calls to it. Events from package core also report
 // conflicts, but subscribing to them would create events for every trigger and distort the
 // measurement.
@@ -45,10 +39,11 @@ type countingStore struct {
 	apply, ops, conflicts, uncertain, due, entries, get, sessions atomic.Int64
 }
 
-func (c *countingStore) calls() calls {
+// take returns the calls since the previous take.
+func (c *countingStore) take() calls {
 	return calls{
-		Apply: c.apply.Load(), Ops: c.ops.Load(), Conflicts: c.conflicts.Load(), Uncertain: c.uncertain.Load(),
-		Due: c.due.Load(), Entries: c.entries.Load(), Get: c.get.Load(), Sessions: c.sessions.Load(),
+		Apply: c.apply.Swap(0), Ops: c.ops.Swap(0), Conflicts: c.conflicts.Swap(0), Uncertain: c.uncertain.Swap(0),
+		Due: c.due.Swap(0), Entries: c.entries.Swap(0), Get: c.get.Swap(0), Sessions: c.sessions.Swap(0),
 	}
 }
 

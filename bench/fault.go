@@ -161,8 +161,8 @@ func (t *tally) cost(fault span, end time.Time) (back, gap time.Duration) {
 			starts = append(starts, x.start)
 		}
 	}
-	for _, fire := range t.absent {
-		last = max(last, fire)
+	for _, fires := range t.absent {
+		last = max(last, slices.Max(fires))
 	}
 	slices.Sort(starts)
 	starts = append(starts, end.UnixNano())

@@ -24,12 +24,12 @@ func TestCostOfFault(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		started   []triggerTimes
-		absent    []int64
+		absent    fireTimes
 		back, gap time.Duration
 	}{
 		{"nothing late after it", regular, nil, 0, 2800 * time.Millisecond},
 		{"one is late", append([]triggerTimes{{at(4), at(4.5)}, {at(3), at(7)}}, regular...), nil, 4 * time.Second, 2 * time.Second},
-		{"one never started", regular, []int64{at(2.5), at(5)}, 2 * time.Second, 2800 * time.Millisecond},
+		{"one never started", regular, fireTimes{0: {at(2.5), at(5)}}, 2 * time.Second, 2800 * time.Millisecond},
 		{"one started after the window", append([]triggerTimes{{at(9), at(11)}}, regular...), nil, 8 * time.Second, 2800 * time.Millisecond},
 		{"nothing started", nil, nil, 0, 8 * time.Second},
 	} {

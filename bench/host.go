@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"runtime/metrics"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -182,7 +181,8 @@ func (h *host) handle(ctx context.Context, o *request) (response, error) {
 	case o.Heap:
 		return response{Weight: liveHeap()}, nil
 	case o.CPU:
-		return response{CPU: h.read().cpu.Seconds()}, nil
+		cpu, _ := cpuTime() // readyResponse.CPU has reported whether it is known
+		return response{CPU: cpu.Seconds()}, nil
 	case o.Weigh:
 		return response{Weight: residentMemory()}, nil
 	case o.Stop:
@@ -331,7 +331,8 @@ func wait(ctx context.Context, d time.Duration) error {
 
 // ready waits until every pod has opened a session.
 func (h *host) ready(ctx context.Context) (*readyResponse, error) {
-	a := &readyResponse{GOGC: gogc(), Web: h.web, Deferred: h.begin != nil, Dispatch: true, CPU: h.read().known}
+	_, hasCPU := cpuTime()
+	a := &readyResponse{GOGC: runtimeMetric("/gc/gogc:percent"), Web: h.web, Deferred: h.begin != nil, Dispatch: true, CPU: hasCPU}
 	for i, p := range h.pods {
 		for p.session() == "" {
 			if err := wait(ctx, 10*time.Millisecond); err != nil {
@@ -341,15 +342,6 @@ func (h *host) ready(ctx context.Context) (*readyResponse, error) {
 		a.Sessions, a.Tasks = append(a.Sessions, p.session()), p.submit != nil
 	}
 	return a, nil
-}
-
-func gogc() uint64 {
-	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-	metrics.Read(s)
-	if s[0].Value.Kind() != metrics.KindUint64 {
-		return 0
-	}
-	return s[0].Value.Uint64()
 }
 
 // close stops the pods and closes the store.

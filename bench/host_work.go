@@ -24,18 +24,6 @@ func (h *host) put(ctx context.Context, bounds span) (time.Duration, error) {
 	return time.Since(begun), nil
 }
 
-// A reading is a snapshot of the process's CPU time and store calls.
-type reading struct {
-	cpu   time.Duration
-	known bool
-	calls calls
-}
-
-func (h *host) read() reading {
-	cpu, known := cpuTime()
-	return reading{cpu: cpu, known: known, calls: h.store.calls()}
-}
-
 // measure waits for the window to end and returns the CPU time and store calls used during it. If
 // late is not nil, measure returns early once more than *late triggers have started late.
 func (h *host) measure(ctx context.Context, window span, late *int) (*usage, error) {
@@ -50,7 +38,8 @@ func (h *host) measure(ctx context.Context, window span, late *int) (*usage, err
 		return nil, err
 	}
 	lag := time.Since(window.From)
-	before := h.read()
+	before, known := cpuTime()
+	h.store.take() // discards the calls before the window
 	end := time.NewTimer(time.Until(window.To))
 	defer end.Stop()
 	select {
@@ -61,11 +50,8 @@ func (h *host) measure(ctx context.Context, window span, late *int) (*usage, err
 	case <-end.C:
 	}
 	lag = max(lag, time.Since(window.To))
-	after := h.read()
-	return &usage{
-		CPU: (after.cpu - before.cpu).Seconds(), Known: before.known && after.known, Lag: lag.Seconds(), Store: after.calls.minus(before.calls),
-		Timed: int(watch.inTime.Load()),
-	}, nil
+	after, stillKnown := cpuTime()
+	return &usage{CPU: (after - before).Seconds(), Known: known && stillKnown, Lag: lag.Seconds(), Store: h.store.take(), Timed: int(watch.inTime.Load())}, nil
 }
 
 // finish drains the pods and writes their execution records to disk.

@@ -61,18 +61,21 @@ func residentMemory() int64 {
 	if rss := kilobytes(fieldOf("/proc/self/status", "VmRSS")); rss > 0 {
 		return rss
 	}
-	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-	metrics.Read(s)
-	return int64(s[0].Value.Uint64() - s[1].Value.Uint64())
+	return int64(runtimeMetric("/memory/classes/total:bytes") - runtimeMetric("/memory/classes/heap/released:bytes"))
 }
 
 // liveHeap returns the bytes of this process's reachable heap objects.
 func liveHeap() int64 {
 	runtime.GC()
 	runtime.GC() // a sync.Pool keeps its contents for one collection
-	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	return int64(runtimeMetric("/gc/heap/live:bytes"))
+}
+
+// runtimeMetric returns an integer metric of package runtime/metrics.
+func runtimeMetric(name string) uint64 {
+	s := []metrics.Sample{{Name: name}}
 	metrics.Read(s)
-	return int64(s[0].Value.Uint64())
+	return s[0].Value.Uint64()
 }
 
 // ticksPerSecond is the unit of /proc/stat (USER_HZ), which is fixed on Linux.

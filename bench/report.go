@@ -137,15 +137,13 @@ func (r *run) compose(t *tally, facts []figure.Fact) *Report {
 			Address: backend.Redact(r.Address), Facts: facts, ClockAheadMS: millis(r.offset.by), ClockWithin: millis(r.offset.within),
 			Corrected: r.offset.correction() != 0,
 		},
-		Triggers: Triggers{
-			Expected: t.expected, Executions: t.executions, Duplicates: t.duplicates, Missing: t.missing, Unexpected: t.unexpected,
-			Disorder: t.disorder, Early: t.early, PerSecond: float64(t.executions) / r.window.length().Seconds(),
-		},
+		Triggers: t.Triggers,
 		Lateness: Lateness{
 			P50: millis(percentile.Of(t.late, 50)), P90: millis(percentile.Of(t.late, 90)), P99: millis(percentile.Of(t.late, 99)), Max: millis(percentile.Of(t.late, 100)),
 		},
-		Cost: r.window.cost(t.executions), PutSeconds: r.took.Seconds(), PutRate: r.stored, Memory: r.memory(), Fault: r.faultReport(t), Notes: r.problems,
+		Cost: r.window.cost(t.Executions), PutSeconds: r.took.Seconds(), PutRate: r.stored, Memory: r.memory(), Fault: r.faultReport(t), Notes: r.problems,
 	}
+	rep.Triggers.PerSecond = float64(t.Executions) / r.window.length().Seconds()
 	if r.Peer != nil {
 		rep.Peer = r.Peer.Name
 	}
@@ -155,7 +153,7 @@ func (r *run) compose(t *tally, facts []figure.Fact) *Report {
 		rep.Idle = &idle
 	}
 	for n, x := range t.perPod {
-		share := Share{Pod: podName(n), Executions: x, Percent: ratio(100*int64(x), int64(t.executions))}
+		share := Share{Pod: podName(n), Executions: x, Percent: ratio(100*int64(x), int64(t.Executions))}
 		if len(r.window.hosts) == len(t.perPod) && r.window.hosts[n].Known {
 			share.CPUSeconds = &r.window.hosts[n].CPU
 		}

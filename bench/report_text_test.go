@@ -30,7 +30,7 @@ func reportForTest() *Report {
 		server: &Reading{CPU: 0.03, Commands: map[string]int64{"evalsha": 300, "zrangebyscore": 800, "zrange": 90, "zcount": 10}, BytesIn: 60, BytesOut: 30},
 	}
 	rep := r.compose(&tally{
-		expected: 60, executions: 50, duplicates: 1, missing: 11, early: 2, perPod: []int{30, 20}, late: []time.Duration{time.Millisecond, 2 * time.Millisecond},
+		Expected: 60, Executions: 50, Duplicates: 1, Missing: 11, Early: 2, perPod: []int{30, 20}, late: []time.Duration{time.Millisecond, 2 * time.Millisecond},
 	}, []figure.Fact{{Name: "redis_version", Value: "7.0.15"}, {Name: "save", Value: ""}})
 	rep.Counts = &core.Counts{Fires: 100, Succeeded: 90, SkippedOverlap: 10}
 	return rep

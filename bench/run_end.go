@@ -36,10 +36,10 @@ func (r *run) stopPods(ctx context.Context, f *fleet) error {
 // explain asks a host for the outcome totals and the causes of missing triggers. It does nothing if
 // no trigger is missing or another scheduler ran the workload.
 func (r *run) explain(ctx context.Context, t *tally) (response, error) {
-	if t.missing == 0 || r.Peer != nil {
+	if t.Missing == 0 || r.Peer != nil {
 		return response{}, nil
 	}
-	return r.fleet.firstAlive().call(ctx, request{Count: true, Missing: t.absentByJob})
+	return r.fleet.firstAlive().call(ctx, request{Count: true, Missing: t.absent})
 }
 
 // end shuts down the host processes.

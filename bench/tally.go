@@ -10,18 +10,12 @@ import (
 
 // A tally is the result of comparing a window's execution records with the scheduled fire times.
 type tally struct {
-	expected    int // scheduled triggers
-	executions  int // executions of scheduled triggers, including duplicates
-	duplicates  int // executions of a trigger beyond the first
-	missing     int // expected triggers without an execution
-	unexpected  int // executions for an unknown job or an unscheduled time
-	disorder    int // triggers whose fencing token is not greater than that of the job's previous trigger
-	early       int // executions that began before their fire time
-	perPod      []int
-	late        []time.Duration // lateness of each trigger's first execution, in ascending order
-	started     []triggerTimes  // first execution of each trigger, unordered
-	absent      []int64         // fire times of missing triggers, unordered
-	absentByJob fireTimes       // the same fire times, by job
+	Triggers // except PerSecond
+
+	perPod  []int
+	late    []time.Duration // lateness of each trigger's first execution, in ascending order
+	started []triggerTimes  // first execution of each trigger, unordered
+	absent  fireTimes       // fire times of missing triggers
 }
 
 // A podRecord is a record and the number of the pod that wrote it.
@@ -39,7 +33,7 @@ type triggerTimes struct{ fire, start int64 }
 // lies within both window and bounds. The argument ahead is how far the store's clock is ahead of
 // the pods' clock.
 func count(w *Workload, window, bounds span, ahead time.Duration, pods [][]record) *tally {
-	t := &tally{perPod: make([]int, len(pods)), absentByJob: fireTimes{}}
+	t := &tally{perPod: make([]int, len(pods)), absent: fireTimes{}}
 	all := gather(pods)
 	within := intersect(window, bounds)
 	for n := range w.storedJobs() {
@@ -47,7 +41,7 @@ func count(w *Workload, window, bounds span, ahead time.Duration, pods [][]recor
 		mine, all = cut(all, func(x *podRecord) bool { return int(x.job) == n })
 		t.job(w.schedule(n, bounds.From), n, within, ahead, mine)
 	}
-	t.unexpected += len(all) // the remaining records belong to unknown jobs
+	t.Unexpected += len(all) // the remaining records belong to unknown jobs
 	slices.Sort(t.late)
 	return t
 }
@@ -87,34 +81,33 @@ func (t *tally) job(schedule core.Schedule, n int, within span, ahead time.Durat
 		at := fire.UnixNano()
 		stray, records = cut(records, func(x *podRecord) bool { return x.fire < at })
 		runs, records = cut(records, func(x *podRecord) bool { return x.fire == at })
-		t.unexpected += len(stray)
+		t.Unexpected += len(stray)
 		t.trigger(at, runs, ahead)
 		if len(runs) > 0 {
 			if runs[0].token <= token {
-				t.disorder++
+				t.Disorder++
 			}
 			token = runs[0].token
 		} else {
-			t.absentByJob[n] = append(t.absentByJob[n], at)
+			t.absent[n] = append(t.absent[n], at)
 		}
 	}
-	t.unexpected += len(records)
+	t.Unexpected += len(records)
 }
 
 // trigger counts the executions of one expected trigger. They must be sorted by start time.
 func (t *tally) trigger(fire int64, runs []podRecord, ahead time.Duration) {
-	t.expected++
+	t.Expected++
 	if len(runs) == 0 {
-		t.missing++
-		t.absent = append(t.absent, fire)
+		t.Missing++
 		return
 	}
-	t.executions += len(runs)
-	t.duplicates += len(runs) - 1
+	t.Executions += len(runs)
+	t.Duplicates += len(runs) - 1
 	for i := range runs {
 		t.perPod[runs[i].pod]++
 		if lateness(&runs[i], ahead) < 0 {
-			t.early++
+			t.Early++
 		}
 	}
 	t.late = append(t.late, lateness(&runs[0], ahead))

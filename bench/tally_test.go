@@ -35,7 +35,7 @@ func perfectRecords(w *Workload, window span) [][]record {
 type figures struct{ expected, executions, duplicates, missing, unexpected, disorder, early int }
 
 func (t *tally) figures() figures {
-	return figures{t.expected, t.executions, t.duplicates, t.missing, t.unexpected, t.disorder, t.early}
+	return figures{t.Expected, t.Executions, t.Duplicates, t.Missing, t.Unexpected, t.Disorder, t.Early}
 }
 
 func TestCount(t *testing.T) {
@@ -112,15 +112,15 @@ func TestCount(t *testing.T) {
 		if got.figures() != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got.figures(), c.want)
 		}
-		if len(got.late) != got.expected-got.missing {
-			t.Errorf("%s: the lateness of %d triggers is known, of %d that were executed", c.name, len(got.late), got.expected-got.missing)
+		if len(got.late) != got.Expected-got.Missing {
+			t.Errorf("%s: the lateness of %d triggers is known, of %d that were executed", c.name, len(got.late), got.Expected-got.Missing)
 		}
 		sum := 0
 		for _, n := range got.perPod {
 			sum += n
 		}
-		if sum != got.executions {
-			t.Errorf("%s: the pods' executions are %d, not %d", c.name, sum, got.executions)
+		if sum != got.Executions {
+			t.Errorf("%s: the pods' executions are %d, not %d", c.name, sum, got.Executions)
 		}
 	}
 }
@@ -164,11 +164,11 @@ func TestCountTakesClocksIntoAccount(t *testing.T) {
 	w := workloadForTest()
 	window := span{From: begin(), To: begin().Add(2 * time.Second)}
 	pods := perfectRecords(&w, window)
-	if got := count(&w, window, window, time.Second, pods); percentile.Of(got.late, 50) != time.Second+time.Millisecond || got.early != 0 {
-		t.Errorf("ahead by a second: p50 %v, %d early", percentile.Of(got.late, 50), got.early)
+	if got := count(&w, window, window, time.Second, pods); percentile.Of(got.late, 50) != time.Second+time.Millisecond || got.Early != 0 {
+		t.Errorf("ahead by a second: p50 %v, %d early", percentile.Of(got.late, 50), got.Early)
 	}
-	if got := count(&w, window, window, -time.Second, pods); got.early != got.executions {
-		t.Errorf("behind by a second: %d of %d early", got.early, got.executions)
+	if got := count(&w, window, window, -time.Second, pods); got.Early != got.Executions {
+		t.Errorf("behind by a second: %d of %d early", got.Early, got.Executions)
 	}
 }
 

@@ -49,46 +49,51 @@ const (
 	minInterval = 10 * time.Millisecond
 )
 
+// fieldErrors collects the problems that a Validate method finds.
+type fieldErrors []error
+
+func (e *fieldErrors) refuse(wrong bool, field, problem, remedy string) { //nolint:revive // wrong is the condition that is checked, not a control flag
+	if wrong {
+		*e = append(*e, &core.FieldError{Field: field, Problem: problem, Remedy: remedy})
+	}
+}
+
+func (e *fieldErrors) within(field string, v, low, high int) {
+	e.refuse(v < low || v > high, field, fmt.Sprintf("%d is out of range", v), fmt.Sprintf("use %d to %d", low, high))
+}
+
 // Validate checks the workload. It returns one [*core.FieldError] per problem, joined into a single
 // error.
 func (w *Workload) Validate() error {
-	var errs []error
-	refuse := func(wrong bool, field, problem, remedy string) {
-		if wrong {
-			errs = append(errs, &core.FieldError{Field: field, Problem: problem, Remedy: remedy})
-		}
-	}
-	within := func(field string, v, low, high int) {
-		refuse(v < low || v > high, field, fmt.Sprintf("%d is out of range", v), fmt.Sprintf("use %d to %d", low, high))
-	}
-	within("pods", w.Pods, 1, max(MaxPods, w.taskLoad().dispatch.pods))
-	within("jobs", w.storedJobs(), 1, MaxJobs)
-	refuse(w.Daily && (w.Every%time.Second != 0 || w.Spread || w.Idle > 0 || w.Warmup+w.Window > time.Hour), "daily",
+	var errs fieldErrors
+	errs.within("pods", w.Pods, 1, max(MaxPods, w.taskLoad().dispatch.pods))
+	errs.within("jobs", w.storedJobs(), 1, MaxJobs)
+	errs.refuse(w.Daily && (w.Every%time.Second != 0 || w.Spread || w.Idle > 0 || w.Warmup+w.Window > time.Hour), "daily",
 		"daily jobs fire in bursts on whole seconds, for up to an hour", "use an interval of whole seconds and a shorter time, without spread fire times or an idle measurement")
 	mixed := w.taskLoad().name == mixedLoad
 	if mixed {
-		within("tasks", w.Tasks, 0, MaxJobs)
+		errs.within("tasks", w.Tasks, 0, MaxJobs)
 	} else if _, err := taskLoadNamed(w.TaskLoad); err != nil {
 		errs = append(errs, err)
 	} else {
-		within("tasks", w.Tasks, 1, maxLoadTasks)
-		refuse(w.TaskTimeout <= 0 || w.TaskTimeout > maxSpan, "task-timeout", fmt.Sprintf("%v is out of range", w.TaskTimeout), fmt.Sprintf("use a positive duration of up to %v", maxSpan))
+		errs.within("tasks", w.Tasks, 1, maxLoadTasks)
+		errs.refuse(w.TaskTimeout <= 0 || w.TaskTimeout > maxSpan, "task-timeout", fmt.Sprintf("%v is out of range", w.TaskTimeout), fmt.Sprintf("use a positive duration of up to %v", maxSpan))
 	}
-	refuse(w.Tasks > 0 && mixed && w.Rate()*(w.Warmup+w.Window).Seconds() > MaxJobs, "for",
+	errs.refuse(w.Tasks > 0 && mixed && w.Rate()*(w.Warmup+w.Window).Seconds() > MaxJobs, "for",
 		fmt.Sprintf("the steady phase of the task benchmark would have more than %d tasks", MaxJobs), "use a lower rate or a shorter time")
-	within("payload", w.Payload, 0, maxPayload)
-	within("concurrency", w.Concurrency, 1, maxSlots)
+	errs.within("payload", w.Payload, 0, maxPayload)
+	errs.within("concurrency", w.Concurrency, 1, maxSlots)
 	if e, ok := errors.AsType[*core.FieldError](w.every().Err()); ok {
 		errs = append(errs, &core.FieldError{Field: "every", Problem: e.Problem, Remedy: e.Remedy})
 	}
-	refuse(w.Window < w.Every && (!w.Spread || w.Rate()*w.Window.Seconds() < 1), "for",
+	errs.refuse(w.Window < w.Every && (!w.Spread || w.Rate()*w.Window.Seconds() < 1), "for",
 		fmt.Sprintf("%v is shorter than the interval of %v, so possibly no job would fire", w.Window, w.Every), "measure for longer, or spread a large number of jobs over the interval")
-	refuse(w.Window > maxSpan, "for", fmt.Sprintf("%v is out of range", w.Window), fmt.Sprintf("use %v at most", maxSpan))
-	refuse(w.Window%time.Millisecond != 0, "for", fmt.Sprintf("%v is not a whole number of milliseconds", w.Window), fmt.Sprintf("use %v", w.Window.Round(time.Millisecond)))
-	refuse(w.Warmup < 0 || w.Warmup > maxSpan, "warmup", fmt.Sprintf("%v is out of range", w.Warmup), fmt.Sprintf("use 0s to %v", maxSpan))
-	refuse(w.Idle < 0 || w.Idle > maxSpan, "idle", fmt.Sprintf("%v is out of range", w.Idle), fmt.Sprintf("use 0s to %v", maxSpan))
-	refuse(w.Handler < 0, "handler-time", fmt.Sprintf("%v is negative", w.Handler), "use 0s or more")
-	refuse(w.Handler >= w.Every && w.Every > 0, "handler-time",
+	errs.refuse(w.Window > maxSpan, "for", fmt.Sprintf("%v is out of range", w.Window), fmt.Sprintf("use %v at most", maxSpan))
+	errs.refuse(w.Window%time.Millisecond != 0, "for", fmt.Sprintf("%v is not a whole number of milliseconds", w.Window), fmt.Sprintf("use %v", w.Window.Round(time.Millisecond)))
+	errs.refuse(w.Warmup < 0 || w.Warmup > maxSpan, "warmup", fmt.Sprintf("%v is out of range", w.Warmup), fmt.Sprintf("use 0s to %v", maxSpan))
+	errs.refuse(w.Idle < 0 || w.Idle > maxSpan, "idle", fmt.Sprintf("%v is out of range", w.Idle), fmt.Sprintf("use 0s to %v", maxSpan))
+	errs.refuse(w.Handler < 0, "handler-time", fmt.Sprintf("%v is negative", w.Handler), "use 0s or more")
+	errs.refuse(w.Handler >= w.Every && w.Every > 0, "handler-time",
 		fmt.Sprintf("%v is not shorter than the interval of %v, so fire times would be skipped as overlaps", w.Handler, w.Every), "use a shorter handler time")
 	return errors.Join(errs...)
 }
