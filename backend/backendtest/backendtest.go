@@ -71,10 +71,10 @@ func (c Case) Check(ctx context.Context, place Place) (err error) {
 	defer cancel()
 	e := &env{ctx: ctx, place: place}
 	defer func() { err = errors.Join(err, e.close()) }()
-	if e.store, err = e.connect(); err != nil {
-		return err
-	}
-	return c.run(e)
+	return catch(func() error {
+		e.store = e.connect()
+		return c.run(e)
+	})
 }
 
 // Cases returns all cases, in the recommended order for implementing a new backend.
@@ -111,13 +111,20 @@ type env struct {
 }
 
 // connect opens another connection.
-func (e *env) connect() (core.Store, error) {
+func (e *env) connect() core.Store {
 	s, err := e.place.Connect(e.ctx)
 	if err != nil {
-		return nil, fmt.Errorf("connect: %w", err)
+		failf("connect: %w", err)
 	}
 	e.opened = append(e.opened, s)
-	return s, nil
+	return s
+}
+
+// disconnect closes a connection.
+func (e *env) disconnect(s core.Store) {
+	if err := s.Close(); err != nil {
+		failf("close: %w", err)
+	}
 }
 
 // close closes every connection that the case left open.

@@ -45,10 +45,7 @@ func batchCases() []Case {
 // batchIndependent mixes valid and rejected operations in one batch and checks that they do not
 // affect each other.
 func batchIndependent(e *env) error {
-	recs, err := e.createAll(e.store, record("a"), record("b"), record("c"))
-	if err != nil {
-		return err
-	}
+	recs := e.createAll(e.store, record("a"), record("b"), record("c"))
 	stale := recs[1]
 	stale.Version += 7
 	ops := []core.Op{
@@ -62,10 +59,7 @@ func batchIndependent(e *env) error {
 		create(dueRecord("g", time.Second)),
 		create(record("h")),
 	}
-	results, err := e.applyBatch(e.store, ops)
-	if err != nil {
-		return fmt.Errorf("apply: %w", err)
-	}
+	results := e.applyBatch(e.store, ops)
 	want := []error{core.ErrConflict, nil, core.ErrConflict, nil, core.ErrConflict, nil, core.ErrInvalid, nil, nil}
 	for i, res := range results {
 		if !errors.Is(res.Err, want[i]) {
@@ -121,10 +115,7 @@ func batchOrder(e *env) error {
 		r.Stripe, r.Queue = i*61%4096, fmt.Sprintf("q%d", i%3)
 		ops = append(ops, create(r))
 	}
-	recs, err := e.mustApplyAll(e.store, ops)
-	if err != nil {
-		return err
-	}
+	recs := e.mustApplyAll(e.store, ops)
 	if err := e.wantRecords(e.store, recs...); err != nil {
 		return err
 	}
@@ -135,10 +126,7 @@ func batchOrder(e *env) error {
 		}
 		ops = append(ops, update(r, r))
 	}
-	results, err := e.applyBatch(e.store, ops)
-	if err != nil {
-		return fmt.Errorf("apply: %w", err)
-	}
+	results := e.applyBatch(e.store, ops)
 	for i, res := range results {
 		if i%2 == 0 && (!errors.Is(res.Err, core.ErrConflict) || res.Current.Key != recs[i].Key) {
 			return fmt.Errorf("result %d is for key %q (%v), want a conflict on %q", i, res.Current.Key, res.Err, recs[i].Key)
@@ -164,24 +152,15 @@ func batchMaxSize(e *env) error {
 	if err := e.wantList(e.store, core.ListQuery{Limit: 10}, nil); err != nil {
 		return fmt.Errorf("after an oversized batch: %w", err)
 	}
-	recs, err := e.mustApplyAll(e.store, ops[:core.MaxBatch])
-	if err != nil {
-		return err
-	}
-	got, err := e.listAll(e.store, core.ListQuery{Limit: core.MaxPage, Spec: true})
-	if err != nil {
-		return err
-	}
+	recs := e.mustApplyAll(e.store, ops[:core.MaxBatch])
+	got := e.listAll(e.store, core.ListQuery{Limit: core.MaxPage, Spec: true})
 	return compareRecords(got, recs)
 }
 
 // batchDuplicateKey checks that a batch is rejected if any combination of its operations shares a
 // key.
 func batchDuplicateKey(e *env) error {
-	recs, err := e.createAll(e.store, record("a"), record("b"))
-	if err != nil {
-		return err
-	}
+	recs := e.createAll(e.store, record("a"), record("b"))
 	a := recs[0]
 	next := a
 	next.State = []byte("next")
@@ -217,10 +196,7 @@ func resultErrors(e *env) error {
 		{Old: core.Record{Key: "h"}, New: good, History: []core.Entry{{Slot: -1}}},
 		create(record(strings.Repeat("k", core.MaxKey+1))),
 	}
-	results, err := e.applyBatch(e.store, bad)
-	if err != nil {
-		return fmt.Errorf("apply: %w", err)
-	}
+	results := e.applyBatch(e.store, bad)
 	for i, res := range results {
 		if !errors.Is(res.Err, core.ErrConflict) && !errors.Is(res.Err, core.ErrInvalid) {
 			return fmt.Errorf("operation %d on %.20q: got %v, want ErrConflict or ErrInvalid", i, bad[i].Old.Key, res.Err)
@@ -249,13 +225,8 @@ func emptyBatch(e *env) error {
 
 // storeClock checks that the store's clock advances, or is zero if the store has no clock.
 func storeClock(e *env) error {
-	before, err := e.store.Apply(e.ctx, nil)
-	if err != nil {
-		return fmt.Errorf("apply an empty batch: %w", err)
-	}
-	if err := e.wait(50 * time.Millisecond); err != nil {
-		return err
-	}
+	before := e.probe(e.store)
+	e.wait(50 * time.Millisecond)
 	next, err := e.store.Apply(e.ctx, []core.Op{create(record("a"))})
 	if err != nil {
 		return fmt.Errorf("apply: %w", err)

@@ -48,10 +48,7 @@ func casCases() []Case {
 // compareAndSet tries each kind of operation with the correct version and with wrong versions.
 func compareAndSet(e *env) error {
 	want := record("a")
-	v1, err := e.mustApply(e.store, create(want))
-	if err != nil {
-		return err
-	}
+	v1 := e.mustApply(e.store, create(want))
 	other := record("a")
 	other.State, other.Spec = []byte("other"), []byte("other")
 	for _, version := range []uint64{0, v1.Version - 1, v1.Version + 1, 1 << 62} {
@@ -75,10 +72,7 @@ func compareAndSet(e *env) error {
 	if err := e.wantRecords(e.store, v1, core.Record{Key: "b"}); err != nil {
 		return fmt.Errorf("after rejected operations: %w", err)
 	}
-	v2, err := e.mustApply(e.store, update(v1, other))
-	if err != nil {
-		return err
-	}
+	v2 := e.mustApply(e.store, update(v1, other))
 	if _, err := e.wantRefused(e.store, update(v1, want), core.ErrConflict); err != nil {
 		return fmt.Errorf("update with the previous version: %w", err)
 	}
@@ -87,10 +81,7 @@ func compareAndSet(e *env) error {
 
 // newValues updates each field of a record separately and reads it back.
 func newValues(e *env) error {
-	r, err := e.mustApply(e.store, create(dueRecord("a", time.Second)))
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(dueRecord("a", time.Second)))
 	changes := []func(*core.Record){
 		func(r *core.Record) { r.State = []byte("next") },
 		func(r *core.Record) { r.Due = after(time.Hour) },
@@ -104,9 +95,7 @@ func newValues(e *env) error {
 	for i, change := range changes {
 		next := r
 		change(&next)
-		if r, err = e.mustApply(e.store, update(r, next)); err != nil {
-			return fmt.Errorf("change %d: %w", i, err)
-		}
+		r = e.mustApply(e.store, update(r, next))
 		if err := e.wantRecords(e.store, r); err != nil {
 			return fmt.Errorf("change %d: %w", i, err)
 		}
@@ -116,21 +105,12 @@ func newValues(e *env) error {
 
 // resultVersion checks that Apply and Get report the same version.
 func resultVersion(e *env) error {
-	res, err := e.applyOne(e.store, create(record("a")))
-	if err != nil {
-		return err
-	}
-	got, err := e.get(e.store, "a")
-	if err != nil {
-		return err
-	}
+	res := e.applyOne(e.store, create(record("a")))
+	got := e.get(e.store, "a")
 	if res.Err != nil || res.Version == 0 || res.Version != got.Version {
 		return fmt.Errorf("create returned version %d (%v), but the stored version is %d", res.Version, res.Err, got.Version)
 	}
-	res, err = e.applyOne(e.store, remove(got))
-	if err != nil {
-		return err
-	}
+	res = e.applyOne(e.store, remove(got))
 	if res.Err != nil || res.Version != 0 {
 		return fmt.Errorf("delete returned version %d (%v), want 0", res.Version, res.Err)
 	}
@@ -139,10 +119,7 @@ func resultVersion(e *env) error {
 
 // conflictCurrent checks the record that is returned with a conflict.
 func conflictCurrent(e *env) error {
-	r, err := e.mustApply(e.store, create(dueRecord("a", time.Minute)))
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(dueRecord("a", time.Minute)))
 	old := r
 	old.Version++
 	withSpec, withoutSpec := update(old, record("a")), update(old, record("a"))
@@ -178,28 +155,18 @@ func versionsNeverRepeat(e *env) error {
 	for generation := range 4 {
 		r := record("a")
 		for change := range 5 {
-			next, err := e.mustApply(s, update(r, r))
-			if err != nil {
-				return err
-			}
+			next := e.mustApply(s, update(r, r))
 			if next.Version <= last {
 				return fmt.Errorf("generation %d, change %d: version %d is not greater than %d", generation, change, next.Version, last)
 			}
 			r, last = next, next.Version
 		}
-		if _, err := e.mustApply(s, remove(r)); err != nil {
-			return err
-		}
+		e.mustApply(s, remove(r))
 		if _, err := e.wantRefused(s, update(r, r), core.ErrConflict); err != nil {
 			return fmt.Errorf("after the deletion: %w", err)
 		}
-		if err := s.Close(); err != nil {
-			return fmt.Errorf("close: %w", err)
-		}
-		var err error
-		if s, err = e.connect(); err != nil {
-			return err
-		}
+		e.disconnect(s)
+		s = e.connect()
 	}
 	return nil
 }
@@ -212,13 +179,8 @@ func deleteRemoves(e *env) error {
 		{Slot: 0, Time: after(0), Data: []byte("plain")},
 		{Slot: 1, Time: after(time.Second), Data: []byte("incident"), Incident: true},
 	}
-	r, err := e.mustApply(e.store, op)
-	if err != nil {
-		return err
-	}
-	if _, err := e.mustApply(e.store, remove(r)); err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, op)
+	e.mustApply(e.store, remove(r))
 	checks := func(when string) error {
 		err := cmp.Or(
 			e.wantDue(e.store, 7, nil),
@@ -235,32 +197,21 @@ func deleteRemoves(e *env) error {
 	}
 	next := record("a")
 	next.Spec = nil
-	if r, err = e.mustApply(e.store, create(next)); err != nil {
-		return err
-	}
+	r = e.mustApply(e.store, create(next))
 	return cmp.Or(checks("after the re-creation"), e.wantRecords(e.store, r))
 }
 
 // anotherServer sends an operation whose Server field names a different server.
 func anotherServer(e *env) error {
-	a, err := e.store.Apply(e.ctx, nil)
-	if err != nil {
-		return fmt.Errorf("apply an empty batch: %w", err)
-	}
+	a := e.probe(e.store)
 	op := create(record("a"))
 	op.Server = a.Server
-	r, err := e.mustApply(e.store, op)
-	if err != nil {
-		return fmt.Errorf("with the server's own name: %w", err)
-	}
+	r := e.mustApply(e.store, op)
 	next := r
 	next.State = []byte("next")
 	op = update(r, next)
 	op.Server = a.Server + "x"
-	results, err := e.applyBatch(e.store, []core.Op{op, create(record("b"))})
-	if err != nil {
-		return fmt.Errorf("with another server's name: %w", err)
-	}
+	results := e.applyBatch(e.store, []core.Op{op, create(record("b"))})
 	if results[1].Err != nil {
 		return fmt.Errorf("with another server's name in one of two operations: %v", results)
 	}

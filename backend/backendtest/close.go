@@ -27,13 +27,8 @@ func closeCases() []Case {
 
 // callsAfterClose checks that every method returns ErrClosed after Close.
 func callsAfterClose(e *env) error {
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
-	if err := e.store.Close(); err != nil {
-		return fmt.Errorf("close: %w", err)
-	}
+	s := e.open(e.store, "one")
+	e.disconnect(e.store)
 	after := append(calls(s),
 		call{"watch", func(ctx context.Context, s core.Store) error {
 			ctx, cancel := context.WithCancel(ctx)
@@ -58,12 +53,8 @@ func callsAfterClose(e *env) error {
 func closeEndsWatch(e *env) error {
 	f := e.watch(e.store, nil)
 	defer f.cancel()
-	if err := e.wait(50 * time.Millisecond); err != nil {
-		return err
-	}
-	if err := e.store.Close(); err != nil {
-		return fmt.Errorf("close: %w", err)
-	}
+	e.wait(50 * time.Millisecond)
+	e.disconnect(e.store)
 	if !closesPromptly(f.done) {
 		return fmt.Errorf("watch has not returned %v after close", returnTimeout)
 	}
@@ -76,24 +67,11 @@ func closeEndsWatch(e *env) error {
 // closeOne closes one of two connections. The other connection must keep working and see the
 // records and sessions of both.
 func closeOne(e *env) error {
-	other, err := e.connect()
-	if err != nil {
-		return err
-	}
-	r, err := e.mustApply(e.store, create(record("a")))
-	if err != nil {
-		return err
-	}
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
-	if err := e.store.Close(); err != nil {
-		return fmt.Errorf("close: %w", err)
-	}
-	if r, err = e.mustApply(other, update(r, r)); err != nil {
-		return fmt.Errorf("after another connection was closed: %w", err)
-	}
+	other := e.connect()
+	r := e.mustApply(e.store, create(record("a")))
+	s := e.open(e.store, "one")
+	e.disconnect(e.store)
+	r = e.mustApply(other, update(r, r))
 	return cmp.Or(
 		e.wantRecords(other, r),
 		e.eventually(maxStaleness, func() error { return e.wantListed(other, s) }),

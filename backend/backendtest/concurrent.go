@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,33 +49,25 @@ type casChange struct {
 // linearizable.
 func linearizable(e *env) error {
 	var (
-		mu      sync.Mutex
-		history []porcupine.Operation
-		failure error
-		wg      sync.WaitGroup
-		clock   atomic.Int64 // a logical clock that orders calls and returns
+		histories [clients][]porcupine.Operation
+		failures  [clients]error
+		wg        sync.WaitGroup
+		clock     atomic.Int64 // a logical clock that orders calls and returns
 	)
-	stores := []core.Store{e.store}
-	for range 2 {
-		s, err := e.connect()
-		if err != nil {
-			return err
-		}
-		stores = append(stores, s)
-	}
+	stores := []core.Store{e.store, e.connect(), e.connect()}
 	for id := range clients {
 		wg.Go(func() {
-			ops, err := e.runClient(id, stores[id%len(stores)], &clock)
-			mu.Lock()
-			defer mu.Unlock()
-			history = append(history, ops...)
-			failure = errors.Join(failure, err)
+			failures[id] = catch(func() error {
+				histories[id] = e.runClient(id, stores[id%len(stores)], &clock)
+				return nil
+			})
 		})
 	}
 	wg.Wait()
-	if failure != nil {
-		return failure
+	if err := errors.Join(failures[:]...); err != nil {
+		return err
 	}
+	history := slices.Concat(histories[:]...)
 	switch porcupine.CheckOperationsTimeout(registerModel(), history, caseTimeout) {
 	case porcupine.Ok:
 		return nil
@@ -86,7 +79,7 @@ func linearizable(e *env) error {
 }
 
 // runClient writes the contended keys in batches, using the last version that it saw for each key.
-func (e *env) runClient(id int, s core.Store, clock *atomic.Int64) ([]porcupine.Operation, error) {
+func (e *env) runClient(id int, s core.Store, clock *atomic.Int64) []porcupine.Operation {
 	var history []porcupine.Operation
 	known := make(map[string]uint64)
 	for round := range rounds {
@@ -97,10 +90,7 @@ func (e *env) runClient(id int, s core.Store, clock *atomic.Int64) ([]porcupine.
 			}
 		}
 		call := clock.Add(1)
-		results, err := e.applyUntilDefinite(s, ops)
-		if err != nil {
-			return nil, err
-		}
+		results := e.applyUntilDefinite(s, ops)
 		end := clock.Add(1)
 		for i, res := range results {
 			c := newCASChange(ops[i], res)
@@ -108,7 +98,7 @@ func (e *env) runClient(id int, s core.Store, clock *atomic.Int64) ([]porcupine.
 			history = append(history, porcupine.Operation{ClientId: id, Input: c, Call: call, Output: c, Return: end})
 		}
 	}
-	return history, nil
+	return history
 }
 
 // hotOp returns a client's next write to a contended key.
@@ -124,27 +114,21 @@ func hotOp(known map[string]uint64, id, round, k int) core.Op {
 
 // applyUntilDefinite applies a batch and resends uncertain operations until every result is
 // definite.
-func (e *env) applyUntilDefinite(s core.Store, ops []core.Op) ([]core.Result, error) {
-	results, err := e.applyBatch(s, ops)
-	if err != nil {
-		return nil, fmt.Errorf("apply: %w", err)
-	}
+func (e *env) applyUntilDefinite(s core.Store, ops []core.Op) []core.Result {
+	results := e.applyBatch(s, ops)
 	for i := range results {
 		for errors.Is(results[i].Err, core.ErrUncertain) {
-			res, err := e.applyOne(s, ops[i])
-			if err != nil {
-				return nil, err
-			}
+			res := e.applyOne(s, ops[i])
 			if errors.Is(res.Err, core.ErrConflict) && bytes.Equal(res.Current.State, ops[i].New.State) {
 				res = core.Result{Version: res.Current.Version}
 			}
 			results[i] = res
 		}
 		if err := results[i].Err; err != nil && !errors.Is(err, core.ErrConflict) {
-			return nil, fmt.Errorf("apply to %q: %w", ops[i].Old.Key, err)
+			failf("apply to %q: %w", ops[i].Old.Key, err)
 		}
 	}
-	return results, nil
+	return results
 }
 
 // newCASChange returns the history entry for an operation and its result.
@@ -208,10 +192,7 @@ func (s register) step(c casChange) (bool, any) {
 // concurrentCalls calls every method from many goroutines. It relies on the race detector and on
 // unexpected errors to reveal problems.
 func concurrentCalls(e *env) error {
-	opened, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
+	opened := e.open(e.store, "one")
 	f := e.watch(e.store, nil)
 	var (
 		mu      sync.Mutex

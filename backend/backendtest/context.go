@@ -77,10 +77,7 @@ func calls(opened core.Session) []call {
 // contextEnded calls every method with a context that is already done, and checks that nothing
 // changes.
 func contextEnded(e *env) error {
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
+	s := e.open(e.store, "one")
 	cancelled, cancel := context.WithCancel(e.ctx)
 	cancel()
 	expired, cancel := context.WithDeadline(e.ctx, time.Now().Add(-time.Second))
@@ -92,8 +89,8 @@ func contextEnded(e *env) error {
 			}
 		}
 	}
-	if _, there, err := e.findSession(e.store, "another"); err != nil || there {
-		return fmt.Errorf("sessions after calls with a done context: session was opened: %t, error %v", there, err)
+	if _, there := e.findSession(e.store, "another"); there {
+		return errors.New("a call with a done context opened a session")
 	}
 	return cmp.Or(e.wantRecords(e.store, core.Record{Key: "a"}), e.wantListed(e.store, s))
 }
@@ -149,9 +146,7 @@ func (e *env) checkNothingChanged(ops []core.Op, err, ended error) error {
 	if ended == nil || !errors.Is(err, ended) {
 		return fmt.Errorf("apply: got %v, want the context's error %v", err, ended)
 	}
-	if err := e.wait(10 * time.Millisecond); err != nil {
-		return err
-	}
+	e.wait(10 * time.Millisecond)
 	absent := make([]core.Record, len(ops))
 	for i := range ops {
 		absent[i].Key = ops[i].Old.Key
@@ -182,32 +177,26 @@ func (e *env) checkResults(ops []core.Op, results []core.Result) error {
 			return fmt.Errorf("operation %d: got %v, want nil or %w", i, res.Err, core.ErrUncertain)
 		}
 	}
-	resent, err := e.resendCreates(uncertain)
-	if err != nil {
-		return fmt.Errorf("resend the uncertain operations: %w", err)
-	}
+	resent := e.resendCreates(uncertain)
 	return e.wantRecords(e.store, append(want, resent...)...)
 }
 
 // resendCreates resends create operations whose results are uncertain, and returns the records that
 // must then exist.
-func (e *env) resendCreates(ops []core.Op) ([]core.Record, error) {
+func (e *env) resendCreates(ops []core.Op) []core.Record {
 	if len(ops) == 0 {
-		return nil, nil
+		return nil
 	}
-	results, err := e.applyBatch(e.store, ops)
-	if err != nil {
-		return nil, fmt.Errorf("apply: %w", err)
-	}
+	results := e.applyBatch(e.store, ops)
 	records := make([]core.Record, len(ops))
 	for i, res := range results {
 		if errors.Is(res.Err, core.ErrConflict) {
 			res = core.Result{Version: res.Current.Version}
 		}
 		if res.Err != nil {
-			return nil, fmt.Errorf("%s: %w", ops[i].Old.Key, res.Err)
+			failf("%s: %w", ops[i].Old.Key, res.Err)
 		}
 		records[i] = applied(ops[i], res)
 	}
-	return records, nil
+	return records
 }

@@ -55,7 +55,7 @@ func (e *env) wantDueOf(s core.Store, q core.DueQuery, want []core.Record) error
 
 // dueOrder writes records in arbitrary order and checks that Due sorts them.
 func dueOrder(e *env) error {
-	recs, err := e.createAll(e.store,
+	recs := e.createAll(e.store,
 		dueRecord("d", 2*time.Second),
 		dueRecord("c", time.Second),
 		dueRecord("b", 3*time.Second),
@@ -65,9 +65,6 @@ func dueOrder(e *env) error {
 		dueRecord("e", time.Second+time.Microsecond),
 		record("never"),
 	)
-	if err != nil {
-		return err
-	}
 	want := []core.Record{recs[3], recs[4], recs[5], recs[1], recs[6], recs[0], recs[2]}
 	return e.wantDue(e.store, 7, want)
 }
@@ -75,13 +72,8 @@ func dueOrder(e *env) error {
 // dueFollows repeatedly changes a record's queue and due time, and checks the due index after each
 // change.
 func dueFollows(e *env) error {
-	r, err := e.mustApply(e.store, create(record("a")))
-	if err != nil {
-		return err
-	}
-	if _, err := e.mustApply(e.store, create(dueRecord("b", 1500*time.Millisecond))); err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(record("a")))
+	e.mustApply(e.store, create(dueRecord("b", 1500*time.Millisecond)))
 	moves := []func(*core.Record){
 		func(r *core.Record) { r.Due = after(time.Second) },
 		func(r *core.Record) { r.Due = after(2 * time.Second) },
@@ -96,17 +88,12 @@ func dueFollows(e *env) error {
 	for i, move := range moves {
 		next := r
 		move(&next)
-		if r, err = e.mustApply(e.store, update(r, next)); err != nil {
-			return fmt.Errorf("move %d: %w", i, err)
-		}
+		r = e.mustApply(e.store, update(r, next))
 		if err := e.checkIndexEntry(r); err != nil {
 			return fmt.Errorf("move %d: %w", i, err)
 		}
 	}
-	gone, err := e.mustApply(e.store, remove(r))
-	if err != nil {
-		return err
-	}
+	gone := e.mustApply(e.store, remove(r))
 	return e.checkIndexEntry(gone)
 }
 
@@ -133,10 +120,7 @@ func (e *env) checkIndexEntry(r core.Record) error {
 
 // dueRefused checks that rejected operations do not change the due index.
 func dueRefused(e *env) error {
-	r, err := e.mustApply(e.store, create(dueRecord("a", time.Second)))
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(dueRecord("a", time.Second)))
 	stale := r
 	stale.Version++
 	for _, op := range []core.Op{
@@ -181,10 +165,7 @@ func dueRandom(e *env) error {
 				ops = append(ops, update(old, next))
 			}
 		}
-		recs, err := e.mustApplyAll(e.store, ops)
-		if err != nil {
-			return fmt.Errorf("seed %d, round %d: %w", seed, round, err)
-		}
+		recs := e.mustApplyAll(e.store, ops)
 		for _, r := range recs {
 			if model[r.Key] = r; r.Version == 0 {
 				delete(model, r.Key)

@@ -44,10 +44,7 @@ func dueRange(e *env) error {
 	}
 	other := dueRecord("other", time.Second)
 	other.Queue = "q2"
-	recs, err := e.createAll(e.store, append(recs, other)...)
-	if err != nil {
-		return err
-	}
+	recs = e.createAll(e.store, append(recs, other)...)
 	all := []int{0, 1, 4095}
 	cases := []struct {
 		stripes  []int
@@ -94,9 +91,7 @@ func dueCount(e *env) error {
 		r.Stripe = i % 2
 		recs = append(recs, r)
 	}
-	if _, err := e.createAll(e.store, recs...); err != nil {
-		return err
-	}
+	e.createAll(e.store, recs...)
 	for _, seconds := range [][2]int{{0, 10}, {1, 9}, {3, 4}, {5, 5}, {7, 2}} {
 		from, to := after(time.Duration(seconds[0])*time.Second), after(time.Duration(seconds[1])*time.Second)
 		got, err := counter.CountDue(e.ctx, core.DueQuery{Queue: "q", Stripes: []int{0, 1}, From: from, To: to})
@@ -118,17 +113,11 @@ func duePages(e *env) error {
 		r.Stripe = i % 3
 		recs = append(recs, r)
 	}
-	want, err := e.createAll(e.store, recs...)
-	if err != nil {
-		return err
-	}
+	want := e.createAll(e.store, recs...)
 	for _, limit := range []int{1, 2, 3, 7, 17, 39, 40, 41} {
 		q := wholeQueue(0, 1, 2)
 		q.Limit = limit
-		got, err := e.dueAll(q)
-		if err != nil {
-			return fmt.Errorf("in pages of %d: %w", limit, err)
-		}
+		got := e.dueAll(q)
 		if err := compareRecords(got, withoutSpecs(want...)); err != nil {
 			return fmt.Errorf("in pages of %d: %w", limit, err)
 		}
@@ -136,44 +125,15 @@ func duePages(e *env) error {
 	return nil
 }
 
-// dueAll reads pages of due records until it gets an empty page.
-func (e *env) dueAll(q core.DueQuery) ([]core.Record, error) {
-	var all []core.Record
-	for range 1000 {
-		page, err := e.store.Due(e.ctx, q)
-		if err != nil {
-			return nil, fmt.Errorf("due: %w", err)
-		}
-		if len(page) == 0 {
-			return all, nil
-		}
-		if err := checkPageSize(page, q.Limit); err != nil {
-			return nil, fmt.Errorf("due: %w", err)
-		}
-		all = append(all, page...)
-		last := page[len(page)-1]
-		q.From, q.AfterKey = last.Due, last.Key
-	}
-	return nil, errors.New("due: pagination did not end after 1,000 pages")
-}
-
-// checkPageSize returns an error if a page has too many records or bytes.
-func checkPageSize(page []core.Record, limit int) error {
-	size := 0
-	for _, r := range page {
-		size += len(r.Key) + len(r.State) + len(r.Spec)
-	}
-	if len(page) > limit || size > 6<<20 {
-		return fmt.Errorf("page has %d records and %d bytes, want at most %d records and about 4 MiB", len(page), size, limit)
-	}
-	return nil
+// dueAll reads all pages of due records.
+func (e *env) dueAll(q core.DueQuery) []core.Record {
+	read := func() ([]core.Record, error) { return e.store.Due(e.ctx, q) }
+	return e.allPages("due", q.Limit, recordSize, read, func(last core.Record) { q.From, q.AfterKey = last.Due, last.Key })
 }
 
 // pageLimits checks that invalid page limits are rejected and valid limits are accepted.
 func pageLimits(e *env) error {
-	if _, err := e.createAll(e.store, dueRecord("a", 0), dueRecord("b", 0)); err != nil {
-		return err
-	}
+	e.createAll(e.store, dueRecord("a", 0), dueRecord("b", 0))
 	ask := func(limit int) map[string]error {
 		q := wholeQueue(7)
 		q.Limit = limit
@@ -216,15 +176,12 @@ func microseconds(e *env) error {
 		r.Due, r.Stripe = due, i
 		op := create(r)
 		op.History = []core.Entry{{Time: due, Data: []byte("x")}}
-		stored, err := e.mustApply(e.store, op)
-		if err != nil {
-			return err
-		}
+		stored := e.mustApply(e.store, op)
 		exact := core.DueQuery{Queue: "q", Stripes: []int{i}, From: truncateMicros(due), To: truncateMicros(due).Add(time.Microsecond), Limit: 9}
 		finer := exact
 		finer.From, finer.To = due, due.Add(time.Microsecond)
 		want := []core.Record{stored}
-		err = cmp.Or(
+		err := cmp.Or(
 			e.wantRecords(e.store, stored),
 			e.wantDueOf(e.store, exact, want),
 			e.wantDueOf(e.store, finer, want),

@@ -37,17 +37,11 @@ func epochCases() []Case {
 // epochConstant checks that the epoch is stable across calls and connections, and that the server
 // name is stable on one connection.
 func epochConstant(e *env) error {
-	want, err := e.store.Apply(e.ctx, nil)
-	if err != nil {
-		return fmt.Errorf("apply an empty batch: %w", err)
-	}
+	want := e.probe(e.store)
 	if want.Epoch == "" || want.Server == "" {
 		return fmt.Errorf("epoch is %q and server is %q, want both non-empty", want.Epoch, want.Server)
 	}
-	other, err := e.connect()
-	if err != nil {
-		return err
-	}
+	other := e.connect()
 	for i := range 5 {
 		for _, s := range []core.Store{e.store, other} {
 			got, err := s.Apply(e.ctx, []core.Op{create(record(fmt.Sprintf("%d-%t", i, s == other)))})
@@ -67,12 +61,15 @@ func epochConstant(e *env) error {
 
 // observeEpoch writes a record so that the connection has seen the store's data, and returns the
 // epoch.
-func (e *env) observeEpoch(s core.Store) (string, error) {
+func (e *env) observeEpoch(s core.Store) string {
 	a, err := s.Apply(e.ctx, []core.Op{create(record("told"))})
-	if err != nil {
-		return "", fmt.Errorf("apply: %w", err)
+	if err == nil {
+		err = a.Results[0].Err
 	}
-	return a.Epoch, a.Results[0].Err
+	if err != nil {
+		failf("apply: %w", err)
+	}
+	return a.Epoch
 }
 
 // wantErrEpoch checks that both empty and non-empty batches fail with ErrEpoch.
@@ -88,10 +85,7 @@ func (e *env) wantErrEpoch(s core.Store) error {
 // emptied empties the store while a connection is open and checks that the connection detects it.
 // If the Place cannot be emptied, it checks only that a new connection sees the same epoch.
 func emptied(e *env) error {
-	before, err := e.observeEpoch(e.store)
-	if err != nil {
-		return err
-	}
+	before := e.observeEpoch(e.store)
 	if e.place.Empty != nil {
 		if err := e.place.Empty(e.ctx); err != nil {
 			return fmt.Errorf("empty the store: %w", err)
@@ -100,10 +94,7 @@ func emptied(e *env) error {
 			return err
 		}
 	}
-	next, err := e.connect()
-	if err != nil {
-		return err
-	}
+	next := e.connect()
 	a, err := next.Apply(e.ctx, nil)
 	if err != nil {
 		return fmt.Errorf("apply an empty batch on a new connection: %w", err)
@@ -121,10 +112,7 @@ func adopt(e *env) error {
 	if !ok {
 		return nil // Adopter is optional
 	}
-	before, err := e.observeEpoch(e.store)
-	if err != nil {
-		return err
-	}
+	before := e.observeEpoch(e.store)
 	if e.place.Empty != nil {
 		if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(e.store)); err != nil {
 			return err
@@ -144,8 +132,8 @@ func adopt(e *env) error {
 		}
 		before = epoch
 	}
-	_, err = e.mustApply(e.store, create(record("goes on")))
-	return err
+	e.mustApply(e.store, create(record("goes on")))
+	return nil
 }
 
 // rejoin checks that a refused connection can switch to the epoch of an emptied store, and that other
@@ -155,16 +143,9 @@ func rejoin(e *env) error {
 	if !ok || e.place.Empty == nil {
 		return nil // Rejoiner is optional
 	}
-	other, err := e.connect()
-	if err != nil {
-		return err
-	}
-	if _, err := e.observeEpoch(e.store); err != nil {
-		return err
-	}
-	if _, err := e.mustApply(other, create(record("other"))); err != nil {
-		return err
-	}
+	other := e.connect()
+	e.observeEpoch(e.store)
+	e.mustApply(other, create(record("other")))
 	if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(e.store)); err != nil {
 		return err
 	}
@@ -172,9 +153,7 @@ func rejoin(e *env) error {
 		return fmt.Errorf("a refused connection cannot read: %w", err)
 	}
 	rejoiner.Rejoin()
-	if _, err := e.observeEpoch(e.store); err != nil {
-		return fmt.Errorf("after Rejoin: %w", err)
-	}
+	e.observeEpoch(e.store)
 	return e.wantErrEpoch(other)
 }
 
@@ -185,13 +164,8 @@ func adoptionFollowed(e *env) error {
 	if !ok {
 		return nil // Adopter is optional
 	}
-	other, err := e.connect()
-	if err != nil {
-		return err
-	}
-	if _, err := e.observeEpoch(other); err != nil {
-		return err
-	}
+	other := e.connect()
+	e.observeEpoch(other)
 	if err := e.checkFollowsAdoption(adopter, other); err != nil || e.place.Empty == nil {
 		return err
 	}
@@ -215,10 +189,7 @@ func (e *env) checkAdoptionByNewClient(other core.Store) error {
 	if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(other)); err != nil {
 		return err
 	}
-	fresh, err := e.connect()
-	if err != nil {
-		return err
-	}
+	fresh := e.connect()
 	reporter, ok := fresh.(core.RollbackReporter)
 	if !ok {
 		return errors.New("only some connections report rollbacks")

@@ -28,16 +28,10 @@ func getCases() []Case {
 // getOrder reads unsorted keys, including missing keys and a duplicate, and checks the order of the
 // results.
 func getOrder(e *env) error {
-	a, err := e.mustApply(e.store, create(record("a")))
-	if err != nil {
-		return err
-	}
+	a := e.mustApply(e.store, create(record("a")))
 	r := record("b")
 	r.Stripe, r.Queue, r.Due = 4095, "another", after(time.Second)
-	b, err := e.mustApply(e.store, create(r))
-	if err != nil {
-		return err
-	}
+	b := e.mustApply(e.store, create(r))
 	got, err := e.store.Get(e.ctx, core.GetQuery{Keys: []string{"b", "none", "a", "A", "b"}, Spec: true})
 	if err != nil {
 		return fmt.Errorf("get: %w", err)
@@ -60,10 +54,7 @@ func getOrder(e *env) error {
 
 // getSpec reads a record with and without its Spec.
 func getSpec(e *env) error {
-	r, err := e.mustApply(e.store, create(record("a")))
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(record("a")))
 	for _, spec := range []bool{true, false} {
 		got, err := e.store.Get(e.ctx, core.GetQuery{Keys: []string{"a"}, Spec: spec})
 		if err != nil || len(got) != 1 {
@@ -95,10 +86,7 @@ func getMaxKeys(e *env) error {
 		recs = append(recs, r)
 		q.Keys = append(q.Keys, r.Key)
 	}
-	want, err := e.createAll(e.store, recs...)
-	if err != nil {
-		return err
-	}
+	want := e.createAll(e.store, recs...)
 	got, err := e.store.Get(e.ctx, q)
 	if err != nil {
 		return fmt.Errorf("get %d keys: %w", len(q.Keys), err)

@@ -40,14 +40,25 @@ func update(old, r core.Record) core.Op { return core.Op{Old: old, New: r} }
 // remove returns the Op that deletes the previously read record r.
 func remove(r core.Record) core.Op { return core.Op{Old: r, Delete: true} }
 
-// applyBatch applies the Ops in one request and returns a result for each. The returned error is the
-// error of the whole batch.
-func (e *env) applyBatch(s core.Store, ops []core.Op) ([]core.Result, error) {
+// applyBatch applies the Ops in one request and returns a result for each.
+func (e *env) applyBatch(s core.Store, ops []core.Op) []core.Result {
 	a, err := s.Apply(e.ctx, ops)
 	if err != nil {
-		return nil, err
+		failf("apply %d operations: %w", len(ops), err)
 	}
-	return a.Results, checkResultCount(ops, a.Results)
+	if err := checkResultCount(ops, a.Results); err != nil {
+		failf("apply: %w", err)
+	}
+	return a.Results
+}
+
+// probe applies an empty batch.
+func (e *env) probe(s core.Store) core.Applied {
+	a, err := s.Apply(e.ctx, nil)
+	if err != nil {
+		failf("apply an empty batch: %w", err)
+	}
+	return a
 }
 
 // checkResultCount checks that there is one result for each Op.
@@ -58,37 +69,31 @@ func checkResultCount(ops []core.Op, results []core.Result) error {
 	return nil
 }
 
-// applyOne applies a single Op and returns its result. The returned error is the error of the whole
-// batch.
-func (e *env) applyOne(s core.Store, op core.Op) (core.Result, error) {
-	results, err := e.applyBatch(s, []core.Op{op})
-	if err != nil {
-		return core.Result{}, fmt.Errorf("apply to %q: %w", op.Old.Key, err)
-	}
-	return results[0], nil
+// applyOne applies a single Op and returns its result.
+func (e *env) applyOne(s core.Store, op core.Op) core.Result {
+	return e.applyBatch(s, []core.Op{op})[0]
 }
 
 // resolveUncertain resends an Op whose result is uncertain, as the engine does. Any store may lose
 // a response, especially on a busy machine. If the result is still uncertain after a few seconds,
 // it is returned as is.
-func (e *env) resolveUncertain(s core.Store, op core.Op, res core.Result) (core.Result, error) {
+func (e *env) resolveUncertain(s core.Store, op core.Op, res core.Result) core.Result {
 	for range 50 {
 		if !errors.Is(res.Err, core.ErrUncertain) {
 			break
 		}
-		if err := e.wait(100 * time.Millisecond); err != nil {
-			return res, err
-		}
-		again, err := e.applyOne(s, op)
-		if err != nil {
+		e.wait(100 * time.Millisecond)
+		a, err := s.Apply(e.ctx, []core.Op{op})
+		if err != nil || len(a.Results) != 1 {
 			continue // this attempt was not applied, and the earlier attempt is still uncertain
 		}
+		again := a.Results[0]
 		if errors.Is(again.Err, core.ErrConflict) && isResultOf(op, again.Current) {
 			again = core.Result{Version: again.Current.Version}
 		}
 		res = again
 	}
-	return res, nil
+	return res
 }
 
 // isResultOf reports whether r is the record that applying op would produce.
@@ -100,18 +105,8 @@ func isResultOf(op core.Op, r core.Record) bool {
 }
 
 // mustApply applies an Op that must succeed and returns the resulting record.
-func (e *env) mustApply(s core.Store, op core.Op) (core.Record, error) {
-	res, err := e.applyOne(s, op)
-	if err != nil {
-		return core.Record{}, err
-	}
-	if res, err = e.resolveUncertain(s, op, res); err != nil {
-		return core.Record{}, err
-	}
-	if res.Err != nil {
-		return core.Record{}, fmt.Errorf("apply to %q at version %d: %w", op.Old.Key, op.Old.Version, res.Err)
-	}
-	return applied(op, res), nil
+func (e *env) mustApply(s core.Store, op core.Op) core.Record {
+	return e.mustApplyAll(s, []core.Op{op})[0]
 }
 
 // applied returns the record produced by a successful Op.
@@ -129,10 +124,7 @@ func applied(op core.Op, res core.Result) core.Record {
 
 // wantRefused applies an Op and checks that it is rejected with the error want.
 func (e *env) wantRefused(s core.Store, op core.Op, want error) (core.Result, error) {
-	res, err := e.applyOne(s, op)
-	if err != nil {
-		return res, err
-	}
+	res := e.applyOne(s, op)
 	if !errors.Is(res.Err, want) {
 		return res, fmt.Errorf("apply to %q at version %d: got %v, want %w", op.Old.Key, op.Old.Version, res.Err, want)
 	}
@@ -141,7 +133,7 @@ func (e *env) wantRefused(s core.Store, op core.Op, want error) (core.Result, er
 
 // createAll creates the records in batches and returns them as stored. Every operation must
 // succeed.
-func (e *env) createAll(s core.Store, recs ...core.Record) ([]core.Record, error) {
+func (e *env) createAll(s core.Store, recs ...core.Record) []core.Record {
 	ops := make([]core.Op, len(recs))
 	for i, r := range recs {
 		ops[i] = create(r)
@@ -151,54 +143,70 @@ func (e *env) createAll(s core.Store, recs ...core.Record) ([]core.Record, error
 
 // mustApplyAll applies the Ops in batches of 1,000 and returns the resulting records. Every
 // operation must succeed.
-func (e *env) mustApplyAll(s core.Store, ops []core.Op) ([]core.Record, error) {
+func (e *env) mustApplyAll(s core.Store, ops []core.Op) []core.Record {
 	var recs []core.Record
 	for batch := range slices.Chunk(ops, core.MaxBatch) {
-		results, err := e.applyBatch(s, batch)
-		if err != nil {
-			return nil, fmt.Errorf("apply %d operations: %w", len(batch), err)
-		}
+		results := e.applyBatch(s, batch)
 		for i, res := range results {
-			if res, err = e.resolveUncertain(s, batch[i], res); err != nil {
-				return nil, err
-			}
+			res = e.resolveUncertain(s, batch[i], res)
 			if res.Err != nil {
-				return nil, fmt.Errorf("apply to %q: %w", batch[i].Old.Key, res.Err)
+				failf("apply to %q at version %d: %w", batch[i].Old.Key, batch[i].Old.Version, res.Err)
 			}
 			recs = append(recs, applied(batch[i], res))
 		}
 	}
-	return recs, nil
+	return recs
 }
 
 // get reads one record with its Spec.
-func (e *env) get(s core.Store, key string) (core.Record, error) {
-	recs, err := e.getAll(s, key)
-	if err != nil {
-		return core.Record{}, err
-	}
-	return recs[0], nil
+func (e *env) get(s core.Store, key string) core.Record {
+	return e.getAll(s, key)[0]
 }
 
 // getAll reads several records with their Specs in one request.
-func (e *env) getAll(s core.Store, keys ...string) ([]core.Record, error) {
+func (e *env) getAll(s core.Store, keys ...string) []core.Record {
 	recs, err := s.Get(e.ctx, core.GetQuery{Keys: keys, Spec: true})
 	if err != nil {
-		return nil, fmt.Errorf("get %q: %w", keys, err)
+		failf("get %q: %w", keys, err)
 	}
 	if len(recs) != len(keys) {
-		return nil, fmt.Errorf("get %q: %d records for %d keys", keys, len(recs), len(keys))
+		failf("get %q: %d records for %d keys", keys, len(recs), len(keys))
 	}
-	return recs, nil
+	return recs
 }
+
+// allPages calls read until it returns an empty page, and checks the size of each page. It calls
+// advance with the last item of each page.
+func (e *env) allPages[T any](method string, limit int, size func(T) int, read func() ([]T, error), advance func(last T)) []T {
+	const maxPages = 20_000
+	var all []T
+	for pages := 0; ; pages++ {
+		page, err := read()
+		total := 0
+		for _, item := range page {
+			total += size(item)
+		}
+		switch {
+		case err != nil:
+			failf("%s: %w", method, err)
+		case len(page) == 0:
+			return all
+		case len(page) > limit || total > 6<<20:
+			failf("%s: page has %d items and %d bytes, want at most %d items and about 4 MiB", method, len(page), total, limit)
+		case pages == maxPages:
+			failf("%s: pagination did not end after %d pages", method, maxPages)
+		}
+		all = append(all, page...)
+		advance(page[len(page)-1])
+	}
+}
+
+func recordSize(r core.Record) int { return len(r.Key) + len(r.State) + len(r.Spec) }
 
 // wantRecords reads the keys of want in one request and compares the results with want. A wanted
 // record with version 0 must not exist.
 func (e *env) wantRecords(s core.Store, want ...core.Record) error {
-	got, err := e.getAll(s, keys(want)...)
-	if err != nil {
-		return err
-	}
+	got := e.getAll(s, keys(want)...)
 	for i := range want {
 		if want[i].Version != 0 {
 			if err := compareRecord(got[i], want[i]); err != nil {

@@ -46,16 +46,11 @@ func TestLostResponsesAreResolved(t *testing.T) {
 			t.Parallel()
 			e := &env{ctx: t.Context()}
 			s := &lossyStore{Store: memory.New(), after: after}
-			made, err := e.mustApply(s, create(record("k")))
-			if err != nil {
-				t.Fatal(err)
-			}
+			made := e.mustApply(s, create(record("k")))
 			if err := e.wantRecords(s, made); err != nil {
 				t.Error(err)
 			}
-			if _, err := e.mustApply(s, remove(made)); err != nil {
-				t.Error(err)
-			}
+			e.mustApply(s, remove(made))
 			if err := e.wantRecords(s, core.Record{Key: "k"}); err != nil {
 				t.Error(err)
 			}

@@ -54,15 +54,9 @@ func hostileKeys(e *env) error {
 		op.History = []core.Entry{incidentOf(name, i%core.MaxSlots, time.Second)}
 		ops = append(ops, op)
 	}
-	recs, err := e.mustApplyAll(e.store, ops)
-	if err != nil {
-		return err
-	}
+	recs := e.mustApplyAll(e.store, ops)
 	slices.SortFunc(recs, func(a, b core.Record) int { return strings.Compare(a.Key, b.Key) })
-	got, err := e.listAll(e.store, core.ListQuery{Limit: 10, Spec: true})
-	if err != nil {
-		return err
-	}
+	got := e.listAll(e.store, core.ListQuery{Limit: 10, Spec: true})
 	if err := cmp.Or(compareRecords(got, recs), e.wantDue(e.store, 7, recs), e.wantRecords(e.store, recs...)); err != nil {
 		return err
 	}
@@ -106,9 +100,7 @@ func (e *env) deleteHalf(recs []core.Record) error {
 		}
 		want = append(want, r)
 	}
-	if _, err := e.mustApplyAll(e.store, ops); err != nil {
-		return err
-	}
+	e.mustApplyAll(e.store, ops)
 	return e.wantDue(e.store, 7, want)
 }
 
@@ -123,10 +115,7 @@ func hostileQueues(e *env) error {
 			recs = append(recs, r)
 		}
 	}
-	recs, err := e.createAll(e.store, recs...)
-	if err != nil {
-		return err
-	}
+	recs = e.createAll(e.store, recs...)
 	for _, r := range recs {
 		q := wholeQueue(r.Stripe)
 		q.Queue = r.Queue
@@ -144,9 +133,9 @@ func refusedKeys(e *env) error {
 		good := record(fmt.Sprint("good-", i))
 		bad := record("x")
 		bad.Key = key
-		results, err := e.applyBatch(e.store, []core.Op{create(bad), create(good)})
-		if err != nil || results[1].Err != nil {
-			return fmt.Errorf("batch with the invalid key %.20q and a valid key: %v, error %v", key, results, err)
+		results := e.applyBatch(e.store, []core.Op{create(bad), create(good)})
+		if results[1].Err != nil {
+			return fmt.Errorf("batch with the invalid key %.20q and a valid key: %v", key, results)
 		}
 		if err := wantInvalid(results[0].Err); err != nil {
 			return fmt.Errorf("key %.20q: %w", key, err)
@@ -173,10 +162,7 @@ func hostileValues(e *env) error {
 		r.State, r.Spec = v, values[(i+1)%len(values)]
 		recs = append(recs, r)
 	}
-	stored, err := e.createAll(e.store, recs...)
-	if err != nil {
-		return err
-	}
+	stored := e.createAll(e.store, recs...)
 	if err := e.wantRecords(e.store, stored...); err != nil {
 		return err
 	}
@@ -187,21 +173,13 @@ func hostileValues(e *env) error {
 // stored data is unchanged.
 func (e *env) checkNoAliasing() error {
 	r := record("own")
-	want, err := e.mustApply(e.store, create(record("own")))
-	if err != nil {
-		return err
-	}
-	if want, err = e.mustApply(e.store, update(want, r)); err != nil {
-		return err
-	}
+	want := e.mustApply(e.store, create(record("own")))
+	want = e.mustApply(e.store, update(want, r))
 	want.State, want.Spec = bytes.Clone(want.State), bytes.Clone(want.Spec)
 	clear(r.State)
 	clear(r.Spec)
 	for range 2 {
-		got, err := e.get(e.store, "own")
-		if err != nil {
-			return err
-		}
+		got := e.get(e.store, "own")
 		if err := compareRecord(got, want); err != nil {
 			return fmt.Errorf("after the caller modified its own slices: %w", err)
 		}

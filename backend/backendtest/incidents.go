@@ -51,19 +51,14 @@ func incidents(e *env) error {
 			incidentOf(key, 0, time.Duration(i)*time.Second),
 			entry(key, 1, 10*time.Second),
 		}
-		stored, err := e.mustApply(e.store, op)
-		if err != nil {
-			return err
-		}
+		stored := e.mustApply(e.store, op)
 		recs = append(recs, stored)
 	}
 	op := update(recs[0], recs[0])
 	whole := entry("a", 0, 5*time.Second)
 	whole.Data = []byte("full version in the record's own history")
 	op.History = []core.Entry{incidentOf("a", 0, 5*time.Second), whole} // the second entry overwrites the first
-	if _, err := e.mustApply(e.store, op); err != nil {
-		return err
-	}
+	e.mustApply(e.store, op)
 	want := []core.Entry{
 		incidentOf("a", 0, 5*time.Second), incidentOf("b", 0, time.Second), incidentOf("a", 0, 0),
 	}
@@ -74,9 +69,7 @@ func incidents(e *env) error {
 	if err != nil {
 		return err
 	}
-	if _, err := e.mustApply(e.store, remove(recs[1])); err != nil {
-		return err
-	}
+	e.mustApply(e.store, remove(recs[1]))
 	if err := e.wantLog(e.store, core.LogQuery{}, want); err != nil {
 		return fmt.Errorf("after a deletion: %w", err)
 	}
@@ -90,13 +83,8 @@ func simultaneousIncidents(e *env) error {
 	for _, data := range []string{"first", "second", "third"} {
 		op.History = append(op.History, core.Entry{Key: "a", Time: after(time.Second), Data: []byte(data), Incident: true})
 	}
-	if _, err := e.mustApply(e.store, op); err != nil {
-		return err
-	}
-	got, err := e.logAll(core.LogQuery{Limit: 100})
-	if err != nil {
-		return err
-	}
+	e.mustApply(e.store, op)
+	got := e.logAll(core.LogQuery{Limit: 100})
 	slices.SortFunc(got, func(a, b core.Entry) int { return bytes.Compare(a.Data, b.Data) })
 	return compareEntries(got, op.History)
 }
@@ -116,14 +104,9 @@ func incidentPages(e *env) error {
 		want = append(want, op.History[0])
 	}
 	slices.Reverse(want)
-	if _, err := e.mustApplyAll(e.store, ops); err != nil {
-		return err
-	}
+	e.mustApplyAll(e.store, ops)
 	for _, limit := range []int{1, 2, 7, 13, 29, 30, 31} {
-		got, err := e.logAll(core.LogQuery{Limit: limit})
-		if err != nil {
-			return fmt.Errorf("in pages of %d: %w", limit, err)
-		}
+		got := e.logAll(core.LogQuery{Limit: limit})
 		if err := compareEntries(got, want); err != nil {
 			return fmt.Errorf("in pages of %d: %w", limit, err)
 		}
@@ -154,14 +137,9 @@ func manyIncidents(e *env) error {
 		ops = append(ops, op)
 	}
 	for batch := range slices.Chunk(ops, 20) { // some servers limit the request size
-		if _, err := e.mustApplyAll(e.store, batch); err != nil {
-			return err
-		}
+		e.mustApplyAll(e.store, batch)
 	}
-	got, err := e.logAll(core.LogQuery{Limit: 1000})
-	if err != nil {
-		return err
-	}
+	got := e.logAll(core.LogQuery{Limit: 1000})
 	if len(got) < stay {
 		return fmt.Errorf("log: got %d incidents, want at least the newest %d", len(got), stay)
 	}
@@ -200,9 +178,7 @@ func rewrittenIncidents(e *env) error {
 		rewrites = append(rewrites, rewrite)
 		want = append(want, stored)
 	}
-	if _, err := e.mustApplyAll(e.store, ops); err != nil {
-		return err
-	}
+	e.mustApplyAll(e.store, ops)
 
 	slices.Reverse(want)
 	for range 2 {

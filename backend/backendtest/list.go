@@ -39,24 +39,10 @@ func (e *env) wantList(s core.Store, q core.ListQuery, want []core.Record) error
 	return nil
 }
 
-// listAll reads pages of records until it gets an empty page.
-func (e *env) listAll(s core.Store, q core.ListQuery) ([]core.Record, error) {
-	var all []core.Record
-	for range 10000 {
-		page, err := s.List(e.ctx, q)
-		if err != nil {
-			return nil, fmt.Errorf("list: %w", err)
-		}
-		if len(page) == 0 {
-			return all, nil
-		}
-		if err := checkPageSize(page, q.Limit); err != nil {
-			return nil, fmt.Errorf("list: %w", err)
-		}
-		all = append(all, page...)
-		q.After = page[len(page)-1].Key
-	}
-	return nil, errors.New("list: pagination did not end after 10,000 pages")
+// listAll reads all pages of records.
+func (e *env) listAll(s core.Store, q core.ListQuery) []core.Record {
+	read := func() ([]core.Record, error) { return s.List(e.ctx, q) }
+	return e.allPages("list", q.Limit, recordSize, read, func(last core.Record) { q.After = last.Key })
 }
 
 // list queries the keys with various prefixes, start keys and limits.
@@ -69,10 +55,7 @@ func list(e *env) error {
 		recs = append(recs, r)
 	}
 	slices.Reverse(recs)
-	recs, err := e.createAll(e.store, recs...)
-	if err != nil {
-		return err
-	}
+	recs = e.createAll(e.store, recs...)
 	slices.Reverse(recs)
 	cases := []struct {
 		prefix, after string
@@ -115,18 +98,10 @@ func listPages(e *env) error {
 		r.Stripe = i * 31 % 64
 		recs = append(recs, r)
 	}
-	want, err := e.createAll(e.store, recs...)
-	if err != nil {
-		return err
-	}
-	if _, err := e.createAll(e.store, record("job"), record("jobs")); err != nil {
-		return err
-	}
+	want := e.createAll(e.store, recs...)
+	e.createAll(e.store, record("job"), record("jobs"))
 	for _, limit := range []int{1, 2, 7, 49, 50, 51} {
-		got, err := e.listAll(e.store, core.ListQuery{Prefix: "job/", Limit: limit, Spec: true})
-		if err != nil {
-			return fmt.Errorf("in pages of %d: %w", limit, err)
-		}
+		got := e.listAll(e.store, core.ListQuery{Prefix: "job/", Limit: limit, Spec: true})
 		if err := compareRecords(got, want); err != nil {
 			return fmt.Errorf("in pages of %d: %w", limit, err)
 		}
@@ -142,24 +117,20 @@ func listWhileWriting(e *env) error {
 		stay = append(stay, record(fmt.Sprintf("key-%02d-stays", i)))
 		leave = append(leave, record(fmt.Sprintf("key-%02d-comes-and-goes", i)))
 	}
-	if _, err := e.createAll(e.store, stay...); err != nil {
-		return err
-	}
+	e.createAll(e.store, stay...)
 	if err := e.listDuringDelete(stay, leave[0]); err != nil {
 		return err
 	}
-	writer, err := e.connect()
-	if err != nil {
-		return err
-	}
+	writer := e.connect()
 	var (
 		stop    = make(chan struct{})
 		failure error
 		wg      sync.WaitGroup
 	)
-	wg.Go(func() { failure = e.churn(writer, leave, stop) })
+	wg.Go(func() { failure = catch(func() error { return e.churn(writer, leave, stop) }) })
+	var err error
 	for i := 0; i < 25 && err == nil; i++ {
-		err = e.checkStableKeys(stay)
+		err = catch(func() error { return checkListing(e.listAll(e.store, core.ListQuery{Limit: 7}), stay) })
 	}
 	close(stop)
 	wg.Wait()
@@ -168,10 +139,7 @@ func listWhileWriting(e *env) error {
 
 // listDuringDelete deletes a record of the first page before it requests the second page.
 func (e *env) listDuringDelete(stay []core.Record, leaves core.Record) error {
-	there, err := e.mustApply(e.store, create(leaves))
-	if err != nil {
-		return err
-	}
+	there := e.mustApply(e.store, create(leaves))
 	first, err := e.store.List(e.ctx, core.ListQuery{Limit: 7})
 	if err != nil {
 		return fmt.Errorf("list: %w", err)
@@ -179,13 +147,8 @@ func (e *env) listDuringDelete(stay []core.Record, leaves core.Record) error {
 	if len(first) == 0 {
 		return errors.New("list: the first page is empty")
 	}
-	if _, err := e.mustApply(e.store, remove(there)); err != nil {
-		return err
-	}
-	rest, err := e.listAll(e.store, core.ListQuery{Limit: 7, After: first[len(first)-1].Key})
-	if err != nil {
-		return err
-	}
+	e.mustApply(e.store, remove(there))
+	rest := e.listAll(e.store, core.ListQuery{Limit: 7, After: first[len(first)-1].Key})
 	return checkListing(append(first, rest...), stay)
 }
 
@@ -197,23 +160,9 @@ func (e *env) churn(s core.Store, recs []core.Record, stop <-chan struct{}) erro
 			return nil
 		default:
 		}
-		r, err := e.mustApply(s, create(recs[i%len(recs)]))
-		if err != nil {
-			return err
-		}
-		if _, err := e.mustApply(s, remove(r)); err != nil {
-			return err
-		}
+		r := e.mustApply(s, create(recs[i%len(recs)]))
+		e.mustApply(s, remove(r))
 	}
-}
-
-// checkStableKeys paginates through all records and checks that the result includes stay.
-func (e *env) checkStableKeys(stay []core.Record) error {
-	got, err := e.listAll(e.store, core.ListQuery{Limit: 7})
-	if err != nil {
-		return err
-	}
-	return checkListing(got, stay)
 }
 
 // checkListing checks that a listing is sorted, has no duplicates and includes every record in

@@ -3,7 +3,6 @@ package backendtest
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -87,18 +86,11 @@ func entry(key string, slot int, d time.Duration) core.Entry {
 func history(e *env) error {
 	op := create(record("a"))
 	op.History = []core.Entry{entry("a", 3, time.Second), entry("", 1, 3*time.Second)}
-	r, err := e.mustApply(e.store, op)
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, op)
 	op = update(r, r)
 	op.History = []core.Entry{entry("a", 199, 2*time.Second), entry("a", 0, 4*time.Second)}
-	if _, err := e.mustApply(e.store, op); err != nil {
-		return err
-	}
-	if _, err := e.mustApply(e.store, create(record("b"))); err != nil {
-		return err
-	}
+	e.mustApply(e.store, op)
+	e.mustApply(e.store, create(record("b")))
 	second := entry("", 1, 3*time.Second)
 	second.Key = "a"
 	want := []core.Entry{
@@ -115,19 +107,14 @@ func history(e *env) error {
 // historySlots wraps around the ring buffer several times and checks that old entries are
 // overwritten.
 func historySlots(e *env) error {
-	r, err := e.mustApply(e.store, create(record("a")))
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(record("a")))
 	const ring = 5
 	var want []core.Entry
 	for i := range 4*ring + 2 {
 		op := update(r, r)
 		en := entry("a", i%ring, time.Duration(i)*time.Second)
 		op.History = []core.Entry{en}
-		if r, err = e.mustApply(e.store, op); err != nil {
-			return err
-		}
+		r = e.mustApply(e.store, op)
 		want = append([]core.Entry{en}, want...)
 		want = want[:min(len(want), ring)]
 		if err := e.wantLog(e.store, core.LogQuery{Key: "a"}, want); err != nil {
@@ -137,18 +124,13 @@ func historySlots(e *env) error {
 	op := update(r, r)
 	op.History = []core.Entry{entry("a", 0, time.Hour), entry("a", 0, 2*time.Hour)}
 	op.History[1].Data = nil
-	if _, err = e.mustApply(e.store, op); err != nil {
-		return err
-	}
+	e.mustApply(e.store, op)
 	return e.wantLog(e.store, core.LogQuery{Key: "a", Limit: 1}, []core.Entry{{Key: "a", Time: after(2 * time.Hour)}})
 }
 
 // historyRefused checks that rejected operations write no history.
 func historyRefused(e *env) error {
-	r, err := e.mustApply(e.store, create(record("a")))
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(record("a")))
 	stale := r
 	stale.Version++
 	ops := map[error][]core.Op{
@@ -172,10 +154,7 @@ func historyRefused(e *env) error {
 
 // historyPages paginates through a full ring buffer.
 func historyPages(e *env) error {
-	r, err := e.mustApply(e.store, create(record("a")))
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(record("a")))
 	var want []core.Entry
 	for i := 0; i < core.MaxSlots; i += 50 {
 		op := update(r, r)
@@ -184,15 +163,10 @@ func historyPages(e *env) error {
 			op.History = append(op.History, en)
 			want = append([]core.Entry{en}, want...)
 		}
-		if r, err = e.mustApply(e.store, op); err != nil {
-			return err
-		}
+		r = e.mustApply(e.store, op)
 	}
 	for _, limit := range []int{1, 3, 64, 199, 200, 201} {
-		got, err := e.logAll(core.LogQuery{Key: "a", Limit: limit})
-		if err != nil {
-			return fmt.Errorf("in pages of %d: %w", limit, err)
-		}
+		got := e.logAll(core.LogQuery{Key: "a", Limit: limit})
 		if err := compareEntries(got, want); err != nil {
 			return fmt.Errorf("in pages of %d: %w", limit, err)
 		}
@@ -200,30 +174,11 @@ func historyPages(e *env) error {
 	return e.wantLog(e.store, core.LogQuery{Key: "a", Before: after(3 * time.Millisecond)}, want[197:])
 }
 
-// logAll reads pages of entries until it gets an empty page.
-func (e *env) logAll(q core.LogQuery) ([]core.Entry, error) {
-	var all []core.Entry
-	for range 20000 {
-		page, err := e.store.Log(e.ctx, q)
-		if err != nil {
-			return nil, fmt.Errorf("log: %w", err)
-		}
-		if len(page) == 0 {
-			return all, nil
-		}
-		size := 0
-		for _, en := range page {
-			size += len(en.Data)
-		}
-		if len(page) > q.Limit || size > 6<<20 {
-			return nil, fmt.Errorf("log: page has %d entries and %d bytes, want at most %d entries and about 4 MiB",
-				len(page), size, q.Limit)
-		}
-		all = append(all, page...)
-		last := page[len(page)-1]
-		q.Before, q.BeforeKey = last.Time, last.Key
-	}
-	return nil, errors.New("log: pagination did not end after 20,000 pages")
+// logAll reads all pages of entries.
+func (e *env) logAll(q core.LogQuery) []core.Entry {
+	size := func(en core.Entry) int { return len(en.Data) }
+	read := func() ([]core.Entry, error) { return e.store.Log(e.ctx, q) }
+	return e.allPages("log", q.Limit, size, read, func(last core.Entry) { q.Before, q.BeforeKey = last.Time, last.Key })
 }
 
 // historySizes checks that history at the size limits is accepted and history above them is
@@ -236,14 +191,8 @@ func historySizes(e *env) error {
 	for i := 1; i < core.MaxEntries; i++ {
 		op.History = append(op.History, entry("a", i, time.Duration(i)*time.Second))
 	}
-	r, err := e.mustApply(e.store, op)
-	if err != nil {
-		return err
-	}
-	got, err := e.logAll(core.LogQuery{Key: "a", Limit: 100})
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, op)
+	got := e.logAll(core.LogQuery{Key: "a", Limit: 100})
 	if len(got) != core.MaxEntries {
 		return fmt.Errorf("log: got %d entries, want %d", len(got), core.MaxEntries)
 	}

@@ -64,42 +64,47 @@ func session(id string) core.Session {
 }
 
 // open opens a session.
-func (e *env) open(s core.Store, id string) (core.Session, error) {
+func (e *env) open(s core.Store, id string) core.Session {
 	got, err := s.OpenSession(e.ctx, session(id))
 	if err != nil {
-		return got, fmt.Errorf("open session %s: %w", id, err)
+		failf("open session %s: %w", id, err)
 	}
-	return got, nil
+	return got
 }
 
 // renew renews a session.
-func (e *env) renew(s core.Store, old core.Session) (core.Session, error) {
+func (e *env) renew(s core.Store, old core.Session) core.Session {
 	got, err := s.RenewSession(e.ctx, old)
 	if err != nil {
-		return got, fmt.Errorf("renew session %s at heartbeat %d: %w", old.ID, old.Beat, err)
+		failf("renew session %s at heartbeat %d: %w", old.ID, old.Beat, err)
 	}
-	return got, nil
+	return got
+}
+
+// end ends a session at its latest heartbeat.
+func (e *env) end(s core.Store, latest core.Session) {
+	if err := s.EndSession(e.ctx, latest.ID, latest.Beat); err != nil {
+		failf("end session %s at heartbeat %d: %w", latest.ID, latest.Beat, err)
+	}
 }
 
 // findSession looks up a session in the result of Sessions. ok reports whether it was found.
-func (e *env) findSession(s core.Store, id string) (found core.Session, ok bool, err error) {
+func (e *env) findSession(s core.Store, id string) (found core.Session, ok bool) {
 	all, err := s.Sessions(e.ctx)
 	if err != nil {
-		return found, false, fmt.Errorf("sessions: %w", err)
+		failf("sessions: %w", err)
 	}
 	i := slices.IndexFunc(all, func(o core.Session) bool { return o.ID == id })
 	if i < 0 {
-		return found, false, nil
+		return found, false
 	}
-	return all[i], true, nil
+	return all[i], true
 }
 
 // wantListed checks that Sessions returns a session equal to want.
 func (e *env) wantListed(s core.Store, want core.Session) error {
-	got, ok, err := e.findSession(s, want.ID)
+	got, ok := e.findSession(s, want.ID)
 	switch {
-	case err != nil:
-		return err
 	case !ok:
 		return fmt.Errorf("sessions: %s is missing", want.ID)
 	case got.Ended != want.Ended:
@@ -130,14 +135,8 @@ func (e *env) checkSessionClock(s core.Session, before time.Time) error {
 
 // sessionOpen opens sessions on two connections.
 func sessionOpen(e *env) error {
-	a, err := e.store.Apply(e.ctx, nil)
-	if err != nil {
-		return fmt.Errorf("apply an empty batch: %w", err)
-	}
-	got, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
+	a := e.probe(e.store)
+	got := e.open(e.store, "one")
 	want := session("one")
 	want.Beat = got.Beat
 	if got.Beat == 0 {
@@ -146,28 +145,16 @@ func sessionOpen(e *env) error {
 	if err := cmp.Or(compareSession(got, want), e.checkSessionClock(got, a.Now), e.wantListed(e.store, want)); err != nil {
 		return err
 	}
-	peer, err := e.connect()
-	if err != nil {
-		return err
-	}
-	two, err := e.open(peer, "two")
-	if err != nil {
-		return err
-	}
+	peer := e.connect()
+	two := e.open(peer, "two")
 	return cmp.Or(e.wantListed(peer, two), e.wantListed(e.store, want))
 }
 
 // sessionDuplicateID tries to reuse a session ID on two connections, both before and after the
 // session ends.
 func sessionDuplicateID(e *env) error {
-	peer, err := e.connect()
-	if err != nil {
-		return err
-	}
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
+	peer := e.connect()
+	s := e.open(e.store, "one")
 	again := func(when string) error {
 		for _, c := range []core.Store{e.store, peer} {
 			if _, err := c.OpenSession(e.ctx, session("one")); !errors.Is(err, core.ErrExists) {
@@ -179,9 +166,7 @@ func sessionDuplicateID(e *env) error {
 	if err := cmp.Or(again("while it is open"), e.wantListed(e.store, s)); err != nil {
 		return err
 	}
-	if err := e.store.EndSession(e.ctx, "one", s.Beat); err != nil {
-		return fmt.Errorf("end session: %w", err)
-	}
+	e.end(e.store, s)
 	s.Ended = true
 	return cmp.Or(again("after it has ended"), e.wantListed(e.store, s))
 }
@@ -189,8 +174,8 @@ func sessionDuplicateID(e *env) error {
 // sessionLimits opens sessions with valid and invalid IDs and Info sizes.
 func sessionLimits(e *env) error {
 	for _, id := range []string{"a", "Z", "0", strings.Repeat("x", core.MaxSessionID), "a0"} {
-		s, err := e.open(e.store, id)
-		if err := cmp.Or(err, e.wantListed(e.store, s)); err != nil {
+		s := e.open(e.store, id)
+		if err := e.wantListed(e.store, s); err != nil {
 			return err
 		}
 	}
@@ -218,17 +203,11 @@ func sessionLimits(e *env) error {
 
 // sessionRenew checks that each renewal increases the heartbeat and stores the new Info.
 func sessionRenew(e *env) error {
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
+	s := e.open(e.store, "one")
 	for i := range 5 {
 		next := s
 		next.Info = fmt.Appendf(nil, "info %d", i)
-		got, err := e.renew(e.store, next)
-		if err != nil {
-			return err
-		}
+		got := e.renew(e.store, next)
 		if got.Beat <= s.Beat {
 			return fmt.Errorf("renewal %d: heartbeat %d is not greater than %d", i, got.Beat, s.Beat)
 		}
@@ -245,28 +224,16 @@ func sessionRenew(e *env) error {
 // response. The result must be a heartbeat that peers have not seen yet, because the caller
 // measures the session's validity from this call.
 func sessionRenewAgain(e *env) error {
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
-	lost, err := e.renew(e.store, s)
-	if err != nil {
-		return err
-	}
-	again, err := e.renew(e.store, s)
-	if err != nil {
-		return fmt.Errorf("repeat the renewal: %w", err)
-	}
+	s := e.open(e.store, "one")
+	lost := e.renew(e.store, s)
+	again := e.renew(e.store, s)
 	if again.Beat < lost.Beat {
 		return fmt.Errorf("the repeated renewal returned heartbeat %d, which is lower than the previous heartbeat %d", again.Beat, lost.Beat)
 	}
 	if err := e.wantListed(e.store, again); err != nil {
 		return err
 	}
-	next, err := e.renew(e.store, again)
-	if err != nil {
-		return err
-	}
+	next := e.renew(e.store, again)
 	if next.Beat <= again.Beat {
 		return fmt.Errorf("after a repeated renewal: heartbeat %d is not greater than %d", next.Beat, again.Beat)
 	}
@@ -276,23 +243,13 @@ func sessionRenewAgain(e *env) error {
 // sessionSilent sends no heartbeat for longer than the session's TTL. The store may drop the
 // session, but must not mark it as ended.
 func sessionSilent(e *env) error {
-	s, err := e.openShortSession()
-	if err != nil {
-		return err
-	}
-	if err := e.wait(2 * s.TTL); err != nil {
-		return err
-	}
-	got, ok, err := e.findSession(e.store, s.ID)
-	if err != nil {
-		return err
-	}
+	s := e.openShortSession()
+	e.wait(2 * s.TTL)
+	got, ok := e.findSession(e.store, s.ID)
 	if ok && got.Ended {
 		return errors.New("the store ended a session on its own after two TTLs without a heartbeat")
 	}
-	if err := e.store.EndSession(e.ctx, s.ID, s.Beat); err != nil {
-		return fmt.Errorf("end a silent session: %w", err)
-	}
+	e.end(e.store, s)
 	s.Ended = true
 	return e.wantListed(e.store, s)
 }
@@ -300,17 +257,17 @@ func sessionSilent(e *env) error {
 // openShortSession opens a session with a TTL of one second. A call that takes longer than the TTL
 // may fail because the session's lease has already expired. Only in that case, openShortSession
 // tries again with a new ID and twice the TTL.
-func (e *env) openShortSession() (core.Session, error) {
+func (e *env) openShortSession() core.Session {
 	for seconds := 1; ; seconds *= 2 {
 		s := session(fmt.Sprint("short", seconds))
 		s.TTL = time.Duration(seconds) * time.Second
 		begin := time.Now()
 		opened, err := e.store.OpenSession(e.ctx, s)
 		if err == nil {
-			return opened, nil
+			return opened
 		}
 		if time.Since(begin) < s.TTL {
-			return core.Session{}, fmt.Errorf("open session: %w", err)
+			failf("open session: %w", err)
 		}
 	}
 }

@@ -52,14 +52,8 @@ func (e *env) wantLost(s core.Store, old core.Session) error {
 
 // sessionEnd ends a session repeatedly and checks that no renewal can revive it.
 func sessionEnd(e *env) error {
-	opened, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
-	s, err := e.renew(e.store, opened)
-	if err != nil {
-		return err
-	}
+	opened := e.open(e.store, "one")
+	s := e.renew(e.store, opened)
 	ended := s
 	ended.Ended = true
 	for _, heartbeat := range []uint64{s.Beat, s.Beat, opened.Beat, s.Beat + 1, 0} {
@@ -72,10 +66,7 @@ func sessionEnd(e *env) error {
 			return err
 		}
 	}
-	got, _, err := e.findSession(e.store, "one")
-	if err != nil {
-		return err
-	}
+	got, _ := e.findSession(e.store, "one")
 	awake := got
 	awake.TTL, awake.Ended = s.TTL, false
 	return cmp.Or(e.wantLost(e.store, got), e.wantLost(e.store, awake))
@@ -83,14 +74,8 @@ func sessionEnd(e *env) error {
 
 // sessionEndStale checks that EndSession fails unless it is given the current heartbeat.
 func sessionEndStale(e *env) error {
-	opened, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
-	s, err := e.renew(e.store, opened)
-	if err != nil {
-		return err
-	}
+	opened := e.open(e.store, "one")
+	s := e.renew(e.store, opened)
 	for _, heartbeat := range []uint64{opened.Beat, s.Beat + 1, 0} {
 		if err := e.store.EndSession(e.ctx, "one", heartbeat); !errors.Is(err, core.ErrConflict) {
 			return fmt.Errorf("end the session at heartbeat %d, passing heartbeat %d: got %v, want %w", s.Beat, heartbeat, err, core.ErrConflict)
@@ -99,32 +84,19 @@ func sessionEndStale(e *env) error {
 			return fmt.Errorf("after a rejected EndSession: %w", err)
 		}
 	}
-	if s, err = e.renew(e.store, s); err != nil {
-		return fmt.Errorf("after rejected EndSession calls: %w", err)
-	}
+	s = e.renew(e.store, s)
 	return e.wantListed(e.store, s)
 }
 
 // sessionEndPeer checks that a peer can end a session using the heartbeat that it has read.
 func sessionEndPeer(e *env) error {
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
-	peer, err := e.connect()
-	if err != nil {
-		return err
-	}
+	s := e.open(e.store, "one")
+	peer := e.connect()
 	if err := e.eventually(maxStaleness, func() error { return e.wantListed(peer, s) }); err != nil {
 		return err
 	}
-	seen, _, err := e.findSession(peer, "one")
-	if err != nil {
-		return err
-	}
-	if err := peer.EndSession(e.ctx, "one", seen.Beat); err != nil {
-		return fmt.Errorf("end a peer's session: %w", err)
-	}
+	seen, _ := e.findSession(peer, "one")
+	e.end(peer, seen)
 	s.Ended = true
 	return cmp.Or(e.wantLost(e.store, s), e.wantListed(peer, s), e.eventually(maxStaleness, func() error { return e.wantListed(e.store, s) }))
 }
@@ -136,8 +108,8 @@ func sessionGone(e *env) error {
 	if err := e.wantLost(e.store, s); err != nil {
 		return err
 	}
-	if _, ok, err := e.findSession(e.store, "one"); err != nil || ok {
-		return fmt.Errorf("sessions after a rejected renewal: found %t, error %v", ok, err)
+	if _, ok := e.findSession(e.store, "one"); ok {
+		return errors.New("a rejected renewal created the session")
 	}
 	for range 2 {
 		if err := e.store.EndSession(e.ctx, "one", 7); err != nil {
@@ -157,15 +129,9 @@ func sessionGone(e *env) error {
 // sessionRace ends sessions while their owner renews them. Exactly one call must succeed, and an
 // ended session must reject later renewals.
 func sessionRace(e *env) error {
-	peer, err := e.connect()
-	if err != nil {
-		return err
-	}
+	peer := e.connect()
 	for i := range 20 {
-		s, err := e.open(e.store, fmt.Sprintf("s%d", i))
-		if err != nil {
-			return err
-		}
+		s := e.open(e.store, fmt.Sprintf("s%d", i))
 		var (
 			wg            sync.WaitGroup
 			renewed       core.Session
@@ -176,14 +142,13 @@ func sessionRace(e *env) error {
 		wg.Wait()
 		switch {
 		case endErr == nil && errors.Is(rnErr, core.ErrSessionLost):
-			err = e.wantLost(e.store, s)
+			if err := e.wantLost(e.store, s); err != nil {
+				return fmt.Errorf("round %d: %w", i, err)
+			}
 		case errors.Is(endErr, core.ErrConflict) && rnErr == nil:
-			_, err = e.renew(e.store, renewed)
+			e.renew(e.store, renewed)
 		default:
-			err = fmt.Errorf("concurrent EndSession and RenewSession returned %v and %v, want exactly one to succeed", endErr, rnErr)
-		}
-		if err != nil {
-			return fmt.Errorf("round %d: %w", i, err)
+			return fmt.Errorf("round %d: concurrent EndSession and RenewSession returned %v and %v, want exactly one to succeed", i, endErr, rnErr)
 		}
 	}
 	return nil
@@ -193,14 +158,9 @@ func sessionRace(e *env) error {
 func sessionsListed(e *env) error {
 	var all []core.Session
 	for i := range 30 {
-		s, err := e.open(e.store, fmt.Sprintf("s%d", i))
-		if err != nil {
-			return err
-		}
+		s := e.open(e.store, fmt.Sprintf("s%d", i))
 		if i%3 == 0 {
-			if err := e.store.EndSession(e.ctx, s.ID, s.Beat); err != nil {
-				return fmt.Errorf("end session: %w", err)
-			}
+			e.end(e.store, s)
 			s.Ended = true
 		}
 		all = append(all, s)
@@ -222,20 +182,12 @@ func sessionsListed(e *env) error {
 
 // sessionOutlives checks that a session stays open after the connection that opened it is closed.
 func sessionOutlives(e *env) error {
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
-	if err := e.store.Close(); err != nil {
-		return fmt.Errorf("close: %w", err)
-	}
-	next, err := e.connect()
-	if err != nil {
-		return err
-	}
+	s := e.open(e.store, "one")
+	e.disconnect(e.store)
+	next := e.connect()
 	if err := e.eventually(maxStaleness, func() error { return e.wantListed(next, s) }); err != nil {
 		return err
 	}
-	_, err = e.renew(next, s)
-	return err
+	e.renew(next, s)
+	return nil
 }

@@ -1,7 +1,6 @@
 package backendtest
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -12,10 +11,7 @@ import (
 // sessionHeard checks the Heard field on two connections. Heard may be zero. Otherwise it must lie
 // between the call that sent the heartbeat and the response that reports it.
 func sessionHeard(e *env) error {
-	peer, err := e.connect()
-	if err != nil {
-		return err
-	}
+	peer := e.connect()
 	connections := []core.Store{e.store, peer}
 	for _, c := range connections { // a Locker may start listening on the first call of Sessions
 		if _, err := c.Sessions(e.ctx); err != nil {
@@ -23,8 +19,8 @@ func sessionHeard(e *env) error {
 		}
 	}
 	before := time.Now()
-	s, err := e.open(e.store, "one")
-	if err := cmp.Or(err, wantZeroHeard(s)); err != nil {
+	s := e.open(e.store, "one")
+	if err := wantZeroHeard(s); err != nil {
 		return err
 	}
 	for i := range 3 {
@@ -34,8 +30,8 @@ func sessionHeard(e *env) error {
 			}
 		}
 		before = time.Now()
-		s, err = e.renew(e.store, s)
-		if err := cmp.Or(err, wantZeroHeard(s)); err != nil {
+		s = e.renew(e.store, s)
+		if err := wantZeroHeard(s); err != nil {
 			return err
 		}
 	}
@@ -55,11 +51,9 @@ func wantZeroHeard(s core.Session) error {
 // or between before and the current time.
 func (e *env) checkHeard(c core.Store, s core.Session, before time.Time) error {
 	return e.eventually(maxStaleness, func() error {
-		got, ok, err := e.findSession(c, s.ID)
+		got, ok := e.findSession(c, s.ID)
 		now := time.Now()
 		switch {
-		case err != nil:
-			return err
 		case !ok || got.Beat != s.Beat:
 			return errors.New("sessions: the latest heartbeat is missing")
 		case got.Heard.IsZero():

@@ -42,10 +42,7 @@ func sizes(e *env) error {
 	r := record("a")
 	r.Spec = bytes.Repeat([]byte("s"), core.MaxSpec)
 	r.State = bytes.Repeat([]byte("t"), core.MaxState)
-	stored, err := e.mustApply(e.store, create(r))
-	if err != nil {
-		return err
-	}
+	stored := e.mustApply(e.store, create(r))
 	if err := e.wantRecords(e.store, stored); err != nil {
 		return err
 	}
@@ -55,10 +52,7 @@ func sizes(e *env) error {
 	} {
 		large := record("a")
 		change(&large)
-		results, err := e.applyBatch(e.store, []core.Op{update(stored, large), create(record("beside " + field))})
-		if err != nil {
-			return fmt.Errorf("a %s that is too large: %w", field, err)
-		}
+		results := e.applyBatch(e.store, []core.Op{update(stored, large), create(record("beside " + field))})
 		if err := cmp.Or(wantInvalid(results[0].Err), results[1].Err); err != nil {
 			return fmt.Errorf("a %s that is too large: %w", field, err)
 		}
@@ -72,14 +66,10 @@ func largePages(e *env) error {
 	for i := range 7 {
 		r := record(fmt.Sprint("spec-", i))
 		r.Spec = bytes.Repeat([]byte{byte(i)}, core.MaxSpec)
-		stored, err := e.mustApply(e.store, create(r))
-		if err != nil {
-			return err
-		}
-		want = append(want, stored)
+		want = append(want, e.mustApply(e.store, create(r)))
 	}
-	got, err := e.listAll(e.store, core.ListQuery{Limit: 100, Spec: true})
-	if err := cmp.Or(err, compareRecords(got, want)); err != nil {
+	got := e.listAll(e.store, core.ListQuery{Limit: 100, Spec: true})
+	if err := compareRecords(got, want); err != nil {
 		return fmt.Errorf("large Specs: %w", err)
 	}
 	return cmp.Or(e.largeStates(), e.largeHistory())
@@ -91,15 +81,11 @@ func (e *env) largeStates() error {
 	for i := range 112 {
 		r := dueRecord(fmt.Sprintf("state-%03d", i), time.Duration(i)*time.Second)
 		r.State = bytes.Repeat([]byte{byte(i)}, core.MaxState)
-		stored, err := e.mustApply(e.store, create(r))
-		if err != nil {
-			return err
-		}
-		want = append(want, stored)
+		want = append(want, e.mustApply(e.store, create(r)))
 	}
 	q := wholeQueue(7)
-	got, err := e.dueAll(q)
-	if err := cmp.Or(err, compareRecords(got, withoutSpecs(want...))); err != nil {
+	got := e.dueAll(q)
+	if err := compareRecords(got, withoutSpecs(want...)); err != nil {
 		return fmt.Errorf("large States: %w", err)
 	}
 	return nil
@@ -107,10 +93,7 @@ func (e *env) largeStates() error {
 
 // largeHistory reads 6 MiB from a record's history and from the incident log.
 func (e *env) largeHistory() error {
-	r, err := e.mustApply(e.store, create(record("log")))
-	if err != nil {
-		return err
-	}
+	r := e.mustApply(e.store, create(record("log")))
 	var want []core.Entry
 	for i := 0; i < core.MaxSlots-8; i += 8 {
 		op := update(r, r)
@@ -120,13 +103,11 @@ func (e *env) largeHistory() error {
 			op.History = append(op.History, en)
 			want = append([]core.Entry{en}, want...)
 		}
-		if r, err = e.mustApply(e.store, op); err != nil {
-			return err
-		}
+		r = e.mustApply(e.store, op)
 	}
 	for _, key := range []string{"log", ""} {
-		got, err := e.logAll(core.LogQuery{Key: key, Limit: 1000})
-		if err := cmp.Or(err, compareEntries(got, want)); err != nil {
+		got := e.logAll(core.LogQuery{Key: key, Limit: 1000})
+		if err := compareEntries(got, want); err != nil {
 			return fmt.Errorf("large history of %q: %w", key, err)
 		}
 	}

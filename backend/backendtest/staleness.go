@@ -35,14 +35,13 @@ func stalenessCases() []Case {
 
 // writeChange makes the nth change to record "a". It returns the record and the history entry that
 // reads must then return.
-func (e *env) writeChange(s core.Store, old core.Record, n int) (core.Record, core.Entry, error) {
+func (e *env) writeChange(s core.Store, old core.Record, n int) (core.Record, core.Entry) {
 	next := dueRecord("a", time.Duration(n)*time.Second)
 	next.State, next.Spec = fmt.Appendf(nil, "state %d", n), fmt.Appendf(nil, "spec %d", n)
 	en := incidentOf("a", n%core.MaxSlots, time.Duration(n)*time.Second)
 	op := update(old, next)
 	op.Old.Key, op.Old.Stripe, op.History = "a", next.Stripe, []core.Entry{en}
-	r, err := e.mustApply(s, op)
-	return r, en, err
+	return e.mustApply(s, op), en
 }
 
 // checkVisible checks that Get, Due, List and Log all return the given record or entry.
@@ -59,18 +58,11 @@ func (e *env) checkVisible(s core.Store, r core.Record, en core.Entry) error {
 // ownChanges checks that a connection can read each of its own writes immediately.
 func ownChanges(e *env) error {
 	var r core.Record
-	s, err := e.open(e.store, "one")
-	if err != nil {
-		return err
-	}
+	s := e.open(e.store, "one")
 	for n := range 50 {
 		var en core.Entry
-		if r, en, err = e.writeChange(e.store, r, n); err != nil {
-			return err
-		}
-		if s, err = e.renew(e.store, s); err != nil {
-			return err
-		}
+		r, en = e.writeChange(e.store, r, n)
+		s = e.renew(e.store, s)
 		if err := cmp.Or(e.checkVisible(e.store, r, en), e.wantListed(e.store, s)); err != nil {
 			return fmt.Errorf("change %d: %w", n, err)
 		}
@@ -81,23 +73,13 @@ func ownChanges(e *env) error {
 // othersChanges checks that one connection sees another connection's writes within the staleness
 // limit.
 func othersChanges(e *env) error {
-	writer, err := e.connect()
-	if err != nil {
-		return err
-	}
-	s, err := e.open(writer, "one")
-	if err != nil {
-		return err
-	}
+	writer := e.connect()
+	s := e.open(writer, "one")
 	var r core.Record
 	for n := range 5 {
 		var en core.Entry
-		if r, en, err = e.writeChange(writer, r, n); err != nil {
-			return err
-		}
-		if s, err = e.renew(writer, s); err != nil {
-			return err
-		}
+		r, en = e.writeChange(writer, r, n)
+		s = e.renew(writer, s)
 		err := e.eventually(maxStaleness, func() error { return cmp.Or(e.checkVisible(e.store, r, en), e.wantListed(e.store, s)) })
 		if err != nil {
 			return fmt.Errorf("change %d, %v later: %w", n, maxStaleness, err)
@@ -109,17 +91,12 @@ func othersChanges(e *env) error {
 // conflictSeen reads immediately after a conflict. The client has observed the record returned with
 // the conflict, so its reads must include that commit.
 func conflictSeen(e *env) error {
-	writer, err := e.connect()
-	if err != nil {
-		return err
-	}
+	writer := e.connect()
 	var r core.Record
 	for n := range 30 {
 		old := r
 		var en core.Entry
-		if r, en, err = e.writeChange(writer, r, n); err != nil {
-			return err
-		}
+		r, en = e.writeChange(writer, r, n)
 		op := update(old, record("a"))
 		op.Old.Key, op.Old.Stripe = "a", r.Stripe
 		res, err := e.wantRefused(e.store, op, core.ErrConflict)

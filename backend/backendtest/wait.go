@@ -17,22 +17,21 @@ func (e *env) eventually(d time.Duration, fn func() error) error {
 	end := time.Now().Add(d)
 	for {
 		last := time.Now().After(end)
-		err := fn()
+		err := catch(fn)
 		if err == nil || last {
 			return err
 		}
-		if over := e.wait(20 * time.Millisecond); over != nil {
-			return fmt.Errorf("%w; %w", err, over)
+		if !ctxtime.Sleep(e.ctx, 20*time.Millisecond) {
+			return fmt.Errorf("%w; the case timed out: %w", err, e.ctx.Err())
 		}
 	}
 }
 
-// wait sleeps for d. It returns an error if the case times out first.
-func (e *env) wait(d time.Duration) error {
+// wait sleeps for d. It fails if the case times out first.
+func (e *env) wait(d time.Duration) {
 	if !ctxtime.Sleep(e.ctx, d) {
-		return fmt.Errorf("the case timed out: %w", e.ctx.Err())
+		failf("the case timed out: %w", e.ctx.Err())
 	}
-	return nil
 }
 
 // returnTimeout is how long a method may take to return after its context is done or its store is
@@ -63,7 +62,9 @@ func returnsPromptly(fn func()) bool { return returnsWithin(returnTimeout, fn) }
 func returnsWithin(limit time.Duration, fn func()) bool {
 	done, prompt := make(chan struct{}), make(chan bool, 1)
 	go func() { prompt <- closesWithin(limit, done) }()
-	fn()
-	close(done)
+	func() {
+		defer close(done) // also if a step fails
+		fn()
+	}()
 	return <-prompt
 }

@@ -90,12 +90,10 @@ func (f *watcher) stop() error {
 
 // retryUntilNotified repeats act until the received changes satisfy want. It has to retry because
 // any single notification may be missed. Each attempt waits longer, in case notifications are slow.
-func (e *env) retryUntilNotified(f *watcher, what string, act func() error, want func([]core.Change) bool) error {
+func (e *env) retryUntilNotified(f *watcher, what string, act func(), want func([]core.Change) bool) error {
 	var timeout time.Duration
 	return e.eventually(caseTimeout/2, func() error {
-		if err := act(); err != nil {
-			return err
-		}
+		act()
 		timeout += 50 * time.Millisecond
 		return e.eventually(timeout, func() error {
 			seen := f.seen()
@@ -116,20 +114,16 @@ func containsChange(one func(core.Change) bool) func([]core.Change) bool {
 // watchChanges checks that one connection is notified of the changes that another connection
 // announces.
 func watchChanges(e *env) (err error) {
-	writer, err := e.connect()
-	if err != nil {
-		return err
-	}
+	writer := e.connect()
 	f := e.watch(e.store, nil)
 	defer func() { err = cmp.Or(err, f.stop()) }()
 	var r, last core.Record
-	write := func() error {
+	write := func() {
 		next := dueRecord("a", time.Second)
 		op := update(r, next)
 		op.Old.Key, op.Old.Stripe, op.Announce = "a", next.Stripe, true
-		r, err = e.mustApply(writer, op)
+		r = e.mustApply(writer, op)
 		last = r
-		return err
 	}
 	err = e.retryUntilNotified(f, "a change", write, containsChange(func(c core.Change) bool {
 		return c.Key == "a" && c.Version == last.Version && c.Queue == "q" && c.Due.Equal(last.Due)
@@ -137,14 +131,11 @@ func watchChanges(e *env) (err error) {
 	if err != nil {
 		return err
 	}
-	erase := func() error {
-		if err := write(); err != nil {
-			return err
-		}
+	erase := func() {
+		write()
 		op := remove(r)
 		op.Announce = true
-		r, err = e.mustApply(writer, op)
-		return err
+		r = e.mustApply(writer, op)
 	}
 	return e.retryUntilNotified(f, "a deletion", erase, containsChange(func(c core.Change) bool { return c.Key == "a" && c.Version == 0 }))
 }
@@ -176,7 +167,7 @@ func watchGoroutine(e *env) (err error) {
 	})
 	defer func() { err = cmp.Or(err, f.stop()) }()
 	n := 0
-	write := func() error {
+	write := func() {
 		var ops []core.Op
 		for range 5 {
 			op := create(record(fmt.Sprint("key-", n)))
@@ -184,8 +175,7 @@ func watchGoroutine(e *env) (err error) {
 			ops = append(ops, op)
 			n++
 		}
-		_, err := e.mustApplyAll(e.store, ops)
-		return err
+		e.mustApplyAll(e.store, ops)
 	}
 	if err := e.retryUntilNotified(f, "a change", write, func(seen []core.Change) bool { return len(seen) > 20 }); err != nil {
 		return err
@@ -213,12 +203,11 @@ func watchEnds(e *env) error {
 	}
 	f := e.watch(e.store, nil)
 	n := 0
-	write := func() error {
+	write := func() {
 		op := create(record(fmt.Sprint("key-", n)))
 		op.Announce = true
 		n++
-		_, err := e.mustApply(e.store, op)
-		return err
+		e.mustApply(e.store, op)
 	}
 	if err := e.retryUntilNotified(f, "a change", write, containsChange(func(core.Change) bool { return true })); err != nil {
 		return cmp.Or(err, f.stop())
@@ -228,13 +217,9 @@ func watchEnds(e *env) error {
 	}
 	notified := len(f.seen())
 	for range 5 {
-		if err := write(); err != nil {
-			return err
-		}
+		write()
 	}
-	if err := e.wait(100 * time.Millisecond); err != nil {
-		return err
-	}
+	e.wait(100 * time.Millisecond)
 	if now := len(f.seen()); now != notified {
 		return fmt.Errorf("watch: fn was called %d times after Watch returned", now-notified)
 	}
@@ -256,22 +241,20 @@ func watchSlow(e *env) (err error) {
 		release()
 		err = cmp.Or(err, f.stop())
 	}()
-	blocked, err := e.announceBatches("blocked")
-	if err != nil || blocked < batchTimeout {
-		return err
+	blocked := e.announceBatches("blocked")
+	if blocked < batchTimeout {
+		return nil
 	}
 	release()
-	free, err := e.announceBatches("free")
-	if err == nil && blocked > 10*free {
+	if free := e.announceBatches("free"); blocked > 10*free {
 		return fmt.Errorf("4,000 announced changes took at least %v while a watcher was blocked, and %v afterwards", blocked, free)
 	}
-	return err
+	return nil
 }
 
 // announceBatches writes 40 batches of 100 announced changes. It returns their total duration without
-// the slowest batch, in which the machine may have stalled. It returns an error if a batch exceeds
-// batchTimeout.
-func (e *env) announceBatches(prefix string) (time.Duration, error) {
+// the slowest batch, in which the machine may have stalled. It fails if a batch exceeds batchTimeout.
+func (e *env) announceBatches(prefix string) time.Duration {
 	var total, slowest time.Duration
 	for i := range 40 {
 		var ops []core.Op
@@ -281,26 +264,19 @@ func (e *env) announceBatches(prefix string) (time.Duration, error) {
 			ops = append(ops, op)
 		}
 		begin := time.Now()
-		var err error
-		if !returnsWithin(batchTimeout, func() { _, err = e.mustApplyAll(e.store, ops) }) {
-			return 0, fmt.Errorf("watch: a batch of 100 announced changes took more than %v", batchTimeout)
-		}
-		if err != nil {
-			return 0, err
+		if !returnsWithin(batchTimeout, func() { e.mustApplyAll(e.store, ops) }) {
+			failf("watch: a batch of 100 announced changes took more than %v", batchTimeout)
 		}
 		took := time.Since(begin)
 		total += took
 		slowest = max(slowest, took)
 	}
-	return total - slowest, nil
+	return total - slowest
 }
 
 // watchSessions checks that a watcher is notified when another connection opens or ends a session.
 func watchSessions(e *env) (err error) {
-	peer, err := e.connect()
-	if err != nil {
-		return err
-	}
+	peer := e.connect()
 	f := e.watch(e.store, nil)
 	defer func() { err = cmp.Or(err, f.stop()) }()
 	n, notified := 0, 0
@@ -308,23 +284,18 @@ func watchSessions(e *env) (err error) {
 	isSession := func(seen []core.Change) bool {
 		return slices.ContainsFunc(seen[notified:], func(c core.Change) bool { return c.Key == "" })
 	}
-	openOne := func() error {
+	openOne := func() {
 		n++
-		s, err = peer.OpenSession(e.ctx, session(fmt.Sprintf("s%d", n)))
-		return err
+		s = e.open(peer, fmt.Sprintf("s%d", n))
 	}
 	if err := e.retryUntilNotified(f, "an opened session", openOne, isSession); err != nil {
 		return err
 	}
-	endOne := func() error {
-		if err := openOne(); err != nil {
-			return err
-		}
-		if err := e.wait(100 * time.Millisecond); err != nil {
-			return err
-		}
+	endOne := func() {
+		openOne()
+		e.wait(100 * time.Millisecond)
 		notified = len(f.seen())
-		return peer.EndSession(e.ctx, s.ID, s.Beat)
+		e.end(peer, s)
 	}
 	return e.retryUntilNotified(f, "an ended session", endOne, isSession)
 }
