@@ -37,11 +37,7 @@ type rollbackResponse struct {
 	Warnings   []string `json:"warnings,omitempty"` // a deleted job was restored without its counts
 }
 
-func (q *request) rollback() (any, error) {
-	var in rollbackBody
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) rollback(in rollbackBody) (any, error) {
 	job, err := q.api.s.Rollback(q.Context(), q.id(), in.Entry)
 	if err != nil {
 		return nil, err

@@ -239,11 +239,7 @@ func (q *request) checkPreconditions(old *core.Calendar) error {
 	if old == nil {
 		return fmt.Errorf("calendar %q: %w", q.name(), core.ErrNotFound)
 	}
-	now, err := etag(old)
-	if err == nil && match != "*" && match != now {
-		return errChanged
-	}
-	return err
+	return unchanged(match, old)
 }
 
 func (q *request) removeCalendar() (any, error) {

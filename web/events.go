@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // An eventResponse is one event in the cluster's event stream.
@@ -29,7 +30,7 @@ type eventResponse struct {
 func (a *api) sendEvents(w http.ResponseWriter, r *http.Request, s *stream, seen *snapshot) (*snapshot, error) {
 	q, cancel := a.request(w, r)
 	defer cancel()
-	now, err := a.snapshots.of(q.Context()).get(q.Context())
+	now, err := q.snapshot()
 	if err != nil {
 		return seen, s.send("problem", problemOf(err))
 	}
@@ -127,7 +128,7 @@ func eventsOf(old, now *core.JobStatus, x *snapshot) []eventResponse {
 			list = append(list, eventResponse{Kind: "started", Time: r.Claimed, Job: r.Job, Fire: r.Fire, Pod: r.Pod, Attempt: r.Attempt})
 		case core.RunWaiting:
 			kind := "retry"
-			if n := len(r.Attempts); n > 0 && r.Attempts[n-1].Snoozed {
+			if explain.IsSnoozed(r) {
 				kind = "snoozed"
 			}
 			list = append(list, eventResponse{Kind: kind, Time: x.Now, Job: r.Job, Fire: r.Fire, Attempt: r.Attempt})

@@ -43,10 +43,7 @@ func (q *request) taskGroups() (any, error) {
 }
 
 func (q *request) groups() (any, error) {
-	x, err := q.snapshot()
-	if err != nil {
-		return nil, err
-	}
+	x := q.seen
 	counts := map[string]core.GroupCount{}
 	for i := range x.Jobs {
 		if j := &x.Jobs[i]; j.Group != "" {

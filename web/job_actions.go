@@ -18,11 +18,7 @@ type pauseBody struct {
 	Until  time.Time `json:"until,omitzero"`
 }
 
-func (q *request) pause() (any, error) {
-	var in pauseBody
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) pause(in pauseBody) (any, error) {
 	return nil, q.api.s.Pause(q.Context(), q.id(), q.reason(in.Reason), in.Until)
 }
 
@@ -42,11 +38,7 @@ type skipResponse struct {
 	Count   int       `json:"count"`
 }
 
-func (q *request) skip() (any, error) {
-	var in skipBody
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) skip(in skipBody) (any, error) {
 	o, err := q.api.s.Skip(q.Context(), q.id(), q.reason(in.Reason), in.Until)
 	if o.Count == 0 {
 		return &skipResponse{Fire: in.Until.UTC(), Through: in.Until.UTC()}, err
@@ -150,11 +142,7 @@ type backfillResponse struct {
 // maxBackfill mirrors package core's limit on the fire times in one backfill.
 const maxBackfill = 1_000_000
 
-func (q *request) backfill() (any, error) {
-	var in backfillBody
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) backfill(in backfillBody) (any, error) {
 	q.dry = in.DryRun
 	j, err := q.api.s.Job(q.Context(), q.id())
 	if err != nil {

@@ -167,12 +167,12 @@ func (q *request) replace(j *core.Job, a *definitionResponse) error {
 	return nil
 }
 
-// unchanged returns errChanged if the job's ETag differs from the If-Match value.
-func unchanged(match string, j *core.Job) error {
+// unchanged returns errChanged if the ETag of a job or a calendar differs from the If-Match value.
+func unchanged(match string, stored any) error {
 	if match == "" || match == "*" {
 		return nil
 	}
-	now, err := etag(j)
+	now, err := etag(stored)
 	if err == nil && now != match {
 		return errChanged
 	}

@@ -49,10 +49,7 @@ type outcomeSummary struct {
 
 // jobs serves one page of jobs, sorted by ID.
 func (q *request) jobs() (any, error) {
-	x, err := q.quickSnapshot()
-	if err != nil {
-		return nil, err
-	}
+	x := q.seen
 	limit, err := q.limit(100, 1000)
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func (q *request) searchJobs(x *snapshot, f *filter, limit int, after string) (*
 	notable := len(f.states) > 0 && !slices.Contains(f.states, health.StateWaiting) && !slices.Contains(f.states, health.StateFinished)
 	if notable {
 		var err error
-		if x, err = q.api.snapshots.of(q.Context()).get(q.Context()); err != nil {
+		if x, err = q.snapshot(); err != nil {
 			return nil, err
 		}
 	}

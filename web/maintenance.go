@@ -20,11 +20,7 @@ func (q *request) readMaintenance() (*maintenanceResponse, error) {
 	return &maintenanceResponse{m, explain.HoldEffect, []string{}}, err
 }
 
-func (q *request) hold() (any, error) {
-	var in core.Hold
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) hold(in core.Hold) (any, error) {
 	before, err := q.api.s.Maintenance(q.Context())
 	if err != nil {
 		return nil, err
@@ -43,11 +39,7 @@ func (q *request) endHold() (any, error) {
 	return nil, q.api.s.EndHold(q.Context(), q.query.Get("queue"))
 }
 
-func (q *request) cordon() (any, error) {
-	var in cancelBody
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) cordon(in cancelBody) (any, error) {
 	return nil, q.api.s.Cordon(q.Context(), q.name(), in.Reason)
 }
 

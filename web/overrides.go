@@ -30,11 +30,7 @@ type overrideResponse struct {
 	Warnings []string `json:"warnings"`
 }
 
-func (q *request) overrideGroup() (any, error) {
-	var in groupOverrideBody
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) overrideGroup(in groupOverrideBody) (any, error) {
 	if in.Hold != nil && !*in.Hold {
 		return nil, &core.FieldError{Field: "hold", Problem: "false does not end a hold", Remedy: "omit the field, or send DELETE with setting=hold"}
 	}
@@ -48,11 +44,7 @@ func (q *request) overrideGroup() (any, error) {
 	return q.setOverride(o)
 }
 
-func (q *request) overrideQueue() (any, error) {
-	var in queueOverrideBody
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) overrideQueue(in queueOverrideBody) (any, error) {
 	return q.setOverride(&core.Override{Queue: q.name(), Rate: in.Rate, Until: in.Until, Reason: in.Reason})
 }
 

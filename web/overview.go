@@ -71,13 +71,7 @@ const (
 	shownLane     = 16
 )
 
-func (q *request) overview() (any, error) {
-	x, err := q.snapshot()
-	if err != nil {
-		return nil, err
-	}
-	return x.overview(), nil
-}
+func (q *request) overview() (any, error) { return q.seen.overview(), nil }
 
 func (x *snapshot) summary() *overviewResponse {
 	o := &overviewResponse{Needs: alertsOf(x.problems), Jobs: x.jobCount(), States: x.CountStates(x.health), Census: x.censusNote(), Pods: podResponses(x), Running: []liveRun{}}

@@ -57,10 +57,7 @@ func podResponses(x *snapshot) []podResponse {
 }
 
 func (q *request) pods() (any, error) {
-	x, err := q.snapshot()
-	if err != nil {
-		return nil, err
-	}
+	x := q.seen
 	list := &podList{Pods: podResponses(x), Handlers: map[string]int{}, Queues: map[string]int{}, Labels: map[string]int{}}
 	for i := range list.Pods {
 		p := &list.Pods[i]

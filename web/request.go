@@ -27,7 +27,7 @@ type request struct {
 	task      string    // job ID of the task that the request has enqueued
 	dry       bool      // whether the request was a dry run
 	streaming bool      // whether a stream has already sent this response, so that the client is not waiting
-	seen      *snapshot // snapshot from which the response is built; nil means the latest
+	seen      *snapshot // snapshot from which the response is built; nil unless the route is cacheable
 
 	equalTasks map[string]int // how often identifyTask has seen each task
 
@@ -99,6 +99,17 @@ func (q *request) decode(v any) error {
 		return err
 	}
 	return strictjson.Decode(data, v)
+}
+
+// withBody adapts a handler that takes the decoded request body to [route.handle].
+func withBody[T any](handle func(*request, T) (any, error)) func(*request) (any, error) {
+	return func(q *request) (any, error) {
+		var in T
+		if err := q.decode(&in); err != nil {
+			return nil, err
+		}
+		return handle(q, in)
+	}
 }
 
 func isObject(data []byte) error {

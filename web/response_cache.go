@@ -74,18 +74,15 @@ func (q *request) readBy(to *route) readResult {
 	return r
 }
 
-// snapshot returns the snapshot from which the response is built.
+// snapshot returns a recent snapshot for the user's scope.
 func (q *request) snapshot() (*snapshot, error) {
-	if q.seen != nil {
-		return q.seen, nil
-	}
 	return q.api.snapshots.of(q.Context()).get(q.Context())
 }
 
 // quickSnapshot is like snapshot, but in a large cluster the result may hold no jobs. Only the
 // updates of a stream wait for a survey.
 func (q *request) quickSnapshot() (*snapshot, error) {
-	if q.seen != nil || q.streaming {
+	if q.streaming {
 		return q.snapshot()
 	}
 	return q.api.snapshots.of(q.Context()).quick(q.Context())

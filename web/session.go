@@ -135,11 +135,7 @@ func (a *api) byCookie(ctx context.Context, r *http.Request) (user, error) {
 
 // login exchanges a token for a session cookie and its key, and clears the previous session's cookie.
 // The cookie has no explicit path, so browsers scope it to the API under any prefix.
-func (q *request) login() (any, error) {
-	var in signIn
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) login(in signIn) (any, error) {
 	u, err := q.api.byToken(q.Context(), in.Token)
 	if err != nil {
 		return nil, err

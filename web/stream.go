@@ -56,8 +56,7 @@ func (a *api) follow(w http.ResponseWriter, r *http.Request, to *route) {
 	w.Header().Set("X-Accel-Buffering", "no")
 	s := &stream{w: w, rc: http.NewResponseController(w)}
 	shutdown := a.shutdown.of(r.Context())
-	end := time.NewTimer(streamLife)
-	defer end.Stop()
+	end := time.After(streamLife)
 	var seen *snapshot // snapshot up to which events have been sent
 	for {
 		changed, begin := a.snapshots.of(r.Context()).nextChange(), time.Now()
@@ -70,19 +69,16 @@ func (a *api) follow(w http.ResponseWriter, r *http.Request, to *route) {
 		if err != nil {
 			return
 		}
-		wait := time.NewTimer(max(pollInterval, 5*time.Since(begin))) // poll slow resources less often
 		select {
 		case <-r.Context().Done():
+			return
 		case <-shutdown:
-		case <-end.C:
+			return
+		case <-end:
+			return
 		case <-changed:
-			wait.Stop()
-			continue
-		case <-wait.C:
-			continue
+		case <-time.After(max(pollInterval, 5*time.Since(begin))): // poll slow resources less often
 		}
-		wait.Stop()
-		return
 	}
 }
 

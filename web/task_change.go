@@ -8,11 +8,7 @@ import (
 
 // changeTasks serves one page of a bulk change. The Scheduler checks the higher role that a deletion
 // needs.
-func (q *request) changeTasks() (any, error) {
-	var change core.TaskChange
-	if err := q.decode(&change); err != nil {
-		return nil, err
-	}
+func (q *request) changeTasks(change core.TaskChange) (any, error) {
 	changes, err := q.api.s.ChangeTasks(q.Context(), change)
 	q.dry, q.task = change.DryRun, describeChange(&change)
 	return &changes, err

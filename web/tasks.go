@@ -67,11 +67,7 @@ type rescheduleBody struct {
 // A rescheduleResponse is a runResponse with the status 200, because the change is complete.
 type rescheduleResponse runResponse
 
-func (q *request) rescheduleTask() (any, error) {
-	var in rescheduleBody
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) rescheduleTask(in rescheduleBody) (any, error) {
 	if in.At.IsZero() {
 		return nil, &core.FieldError{Field: "at", Problem: "the start time is missing", Remedy: "specify a time; a past time starts the task now"}
 	}

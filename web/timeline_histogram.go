@@ -31,9 +31,7 @@ func (x *snapshot) gaps(p period) []gap {
 		o := &missed[i]
 		if n := len(out); n > 0 && o.Fire.Before(out[n-1].To) {
 			out[n-1].Jobs++
-			if o.Ended.After(out[n-1].To) {
-				out[n-1].To = o.Ended
-			}
+			out[n-1].To = explain.Later(o.Ended, out[n-1].To)
 			continue
 		}
 		out = append(out, gap{o.Fire, o.Ended, 1})
@@ -86,10 +84,7 @@ func (x *snapshot) badBins(p period) map[string]int {
 
 // day serves the timeline for any 24-hour period.
 func (q *request) day() (any, error) {
-	x, err := q.snapshot()
-	if err != nil {
-		return nil, err
-	}
+	x := q.seen
 	from, err := q.instant("from")
 	if err != nil {
 		return nil, err
@@ -123,10 +118,7 @@ type binFire struct {
 const shownFires = 60
 
 func (q *request) bin() (any, error) {
-	x, err := q.snapshot()
-	if err != nil {
-		return nil, err
-	}
+	x := q.seen
 	from, err := time.Parse(time.RFC3339Nano, q.PathValue("at"))
 	if err != nil {
 		return nil, &core.FieldError{

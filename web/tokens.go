@@ -23,11 +23,7 @@ func (q *request) tokens() (any, error) {
 	return &tokenList{orEmpty(all)}, err
 }
 
-func (q *request) createToken() (any, error) {
-	var in core.Token
-	if err := q.decode(&in); err != nil {
-		return nil, err
-	}
+func (q *request) createToken(in core.Token) (any, error) {
 	secret, err := q.api.s.CreateToken(q.Context(), in)
 	return &tokenResponse{Name: in.Name, Secret: secret, Warnings: explain.GrantWarnings(&in.Grant)}, err
 }
