@@ -3,7 +3,6 @@ package bench
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
@@ -106,7 +105,7 @@ func (c *Comparison) taskLoadRuns(load TaskLoad, repeats int) []task {
 	for n := range repeats {
 		for _, e := range c.Entrants {
 			w.Tasks = cmp.Or(load.Tasks, spec.tasks)
-			if strings.HasPrefix(e.Scheme(), "etcd") {
+			if isEtcd(e.Address) {
 				w.Tasks = cmp.Or(load.Tasks, spec.etcdTasks, spec.tasks)
 			}
 			if spec.runsOn(e) {

@@ -225,10 +225,6 @@ func (r *run) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// isMemory reports whether address refers to the in-memory store, which requires all pods to share
-// a process.
-func isMemory(address string) bool { return strings.HasPrefix(strings.ToLower(address), "memory:") }
-
 // startRequests returns one start request per host process. Each pod gets its own process, except
 // for guests and on the in-memory store.
 func (r *run) startRequests() []startRequest {

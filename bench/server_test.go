@@ -9,7 +9,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/localport"
-	"github.com/belfry-io/belfry/internal/tcpproxy"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -34,7 +33,7 @@ func TestRelease_StartedServers(t *testing.T) {
 		if err := errors.Join(s.clean(t.Context()), s.close()); err != nil {
 			t.Error(err)
 		}
-		if _, err := os.Stat(s.servers.members[0].Dir); !os.IsNotExist(err) {
+		if _, err := os.Stat(s.members[0].Dir); !os.IsNotExist(err) {
 			t.Errorf("%s has left its directory: %v", kind, err)
 		}
 	}
@@ -42,10 +41,10 @@ func TestRelease_StartedServers(t *testing.T) {
 
 func TestServersThatCannotBeStarted(t *testing.T) {
 	t.Parallel()
-	if _, err := startServers(t.Context(), nil, "mysql", tcpproxy.Latency{}); !errors.Is(err, core.ErrInvalid) || !strings.Contains(err.Error(), "redis-aof") {
+	if _, err := openStarted(t.Context(), nil, "mysql", "bench-x1", &Workload{}); !errors.Is(err, core.ErrInvalid) || !strings.Contains(err.Error(), "redis-aof") {
 		t.Errorf("got %v", err)
 	}
-	if _, err := startServers(t.Context(), map[string]string{"etcd": "/nowhere/etcd"}, "etcd", tcpproxy.Latency{}); !errors.Is(err, os.ErrNotExist) {
+	if _, err := openStarted(t.Context(), map[string]string{"etcd": "/nowhere/etcd"}, "etcd", "bench-x1", &Workload{}); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v", err)
 	}
 	proctest.SkipIfShort(t, "starts a process in place of a server")
@@ -53,7 +52,7 @@ func TestServersThatCannotBeStarted(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
-	if _, err := startServers(t.Context(), map[string]string{"redis-server": path}, "redis", tcpproxy.Latency{}); err == nil || !strings.Contains(err.Error(), "start redis: the server exited during startup") {
+	if _, err := openStarted(t.Context(), map[string]string{"redis-server": path}, "redis", "bench-x1", &Workload{}); err == nil || !strings.Contains(err.Error(), "start redis: the server exited during startup") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -37,7 +37,7 @@ func ParseEntrant(text string, start bool) (Entrant, error) {
 	switch {
 	case known && start:
 		return Entrant{Name: nameOf(text), Address: startPrefix + text}, nil
-	case strings.Contains(text, "://"), strings.HasPrefix(text, "raft:"), text == "raft":
+	case strings.Contains(text, "://"), isEmbedded(text):
 		return Entrant{Name: nameOf(text), Address: text}, nil
 	case text == "memory" || known && backend.Full(text) != text:
 		return Entrant{Name: text, Address: text}, nil
@@ -55,7 +55,7 @@ func nameOf(address string) string {
 	if address == etcdCluster {
 		return "etcd, 3 members"
 	}
-	if number, some := strings.CutPrefix(address, "raft:"); some && !strings.HasPrefix(number, "//") {
+	if number, some := strings.CutPrefix(address, "raft:"); some && isEmbedded(address) {
 		if number == "1" {
 			return "raft, 1 voter"
 		}
@@ -66,23 +66,13 @@ func nameOf(address string) string {
 }
 
 // Scheme returns the URL scheme of the system's store.
-func (e Entrant) Scheme() string {
-	if kind, start := strings.CutPrefix(e.Address, startPrefix); start {
-		return serverScheme(kind)
-	}
-	if members, err := raftMembers(e.Address, MaxPods); err != nil || members > 0 {
-		return "raft"
-	}
-	scheme, _, _ := strings.Cut(backend.Full(e.Address), "://")
-	return strings.ToLower(scheme)
-}
+func (e Entrant) Scheme() string { return schemeOf(e.Address) }
 
 func (e Entrant) inProcess() bool { return isMemory(backend.Full(e.Address)) }
 
 // canFreeze reports whether the benchmark starts the store's process and can therefore freeze it.
 func (e Entrant) canFreeze() bool {
-	members, err := raftMembers(e.Address, MaxPods)
-	return strings.HasPrefix(e.Address, startPrefix) || err == nil && members > 0
+	return strings.HasPrefix(e.Address, startPrefix) || isEmbedded(e.Address)
 }
 
 // fits reports whether there are enough pods for the requested number of Raft members.
@@ -98,7 +88,7 @@ func (e Entrant) subject(version string, facts []figure.Fact) figure.Subject {
 	}
 	s := figure.Subject{Name: figure.Belfry, Version: version, Store: e.Name}
 	s.Tell(facts)
-	if members, err := raftMembers(e.Address, MaxPods); err == nil && members > 0 {
+	if isEmbedded(e.Address) {
 		s.StoreIs = strings.TrimSpace("hashicorp/raft " + ModuleVersion("github.com/hashicorp/raft"))
 	}
 	return s

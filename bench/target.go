@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/backend"
@@ -107,24 +108,51 @@ func openTarget(ctx context.Context, c *Config, run string, w *Workload) (target
 		return peerTarget{s}, nil
 	}
 	if kind, start := strings.CutPrefix(c.Address, startPrefix); start {
-		return openStarted(ctx, c, kind, run, w)
-	}
-	if members, err := raftMembers(c.Address, w.Pods); err != nil || members > 0 {
-		if err != nil {
-			return nil, err
-		}
-		return openRaft(members)
+		return openStarted(ctx, c.Programs, kind, run, w)
 	}
 	address := backend.Full(c.Address)
-	scheme, _, _ := strings.Cut(address, "://")
-	switch strings.ToLower(scheme) {
-	case "redis", "rediss", "unix":
+	switch {
+	case isEmbedded(c.Address):
+		return openRaft(c.Address, w.Pods)
+	case isRedis(address):
 		return openRedis(ctx, address, run)
-	case "etcd", "etcds":
+	case isEtcd(address):
 		return openEtcd(ctx, address, run)
 	}
 	return &sharedTarget{url: address, run: run, jobs: w.storedJobs()}, nil
 }
+
+// schemeOf returns the URL scheme of the store that a [Config.Address] selects.
+func schemeOf(address string) string {
+	if kind, start := strings.CutPrefix(address, startPrefix); start {
+		if end := strings.IndexAny(kind, "-:"); end >= 0 {
+			return kind[:end]
+		}
+		return kind
+	}
+	if isEmbedded(address) {
+		return "raft"
+	}
+	scheme, _, _ := strings.Cut(backend.Full(address), "://")
+	return strings.ToLower(scheme)
+}
+
+// isEmbedded reports whether the address is "raft" or "raft:N", so that the pods form their own cluster.
+func isEmbedded(address string) bool {
+	return address == "raft" || strings.HasPrefix(address, "raft:") && !strings.HasPrefix(address, "raft://")
+}
+
+func isRedis(address string) bool {
+	return slices.Contains([]string{"redis", "rediss", "unix"}, schemeOf(address))
+}
+
+func isEtcd(address string) bool {
+	return slices.Contains([]string{"etcd", "etcds"}, schemeOf(address))
+}
+
+// isMemory reports whether address refers to the in-memory store, which requires all pods to share
+// a process.
+func isMemory(address string) bool { return strings.HasPrefix(strings.ToLower(address), "memory:") }
 
 // sharedTarget is a store that cannot give a run its own namespace. The run still uses its own
 // queue and job IDs, so it does not affect other pods or jobs. Cleanup deletes the jobs normally,

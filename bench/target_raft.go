@@ -29,7 +29,11 @@ type raftTarget struct {
 }
 
 // openRaft reserves ports and creates the parent of the members' data directories.
-func openRaft(members int) (target, error) {
+func openRaft(address string, pods int) (target, error) {
+	members, err := raftMembers(address, pods)
+	if err != nil {
+		return nil, err
+	}
 	ports, err := localport.Reserve(members)
 	if err != nil {
 		return nil, fmt.Errorf("choose the addresses of the Raft members: %w", err)
@@ -45,13 +49,13 @@ func openRaft(members int) (target, error) {
 // raftMembers returns the number of pods that are Raft members: all of them for the address "raft",
 // and N for "raft:N". It returns 0 for any other address.
 func raftMembers(address string, pods int) (int, error) {
-	number, some := strings.CutPrefix(address, "raft:")
 	switch {
+	case !isEmbedded(address):
+		return 0, nil
 	case address == "raft":
 		return pods, nil
-	case !some || strings.HasPrefix(number, "//"):
-		return 0, nil
 	}
+	number := strings.TrimPrefix(address, "raft:")
 	n, err := strconv.Atoi(number)
 	if err != nil || n < 1 || n > pods {
 		return 0, &core.FieldError{Field: "backend", Problem: fmt.Sprintf("%q is not a valid number of Raft members when the pod count is %d", number, pods), Remedy: fmt.Sprintf(`use a value from "raft:1" to "raft:%d"`, pods)}

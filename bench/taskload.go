@@ -64,7 +64,7 @@ func (s *taskLoadSpec) runsOn(e Entrant) bool {
 		return !s.belfryOnly()
 	}
 	if s.redisOnly {
-		return slices.Contains([]string{"redis", "rediss", "unix"}, e.Scheme())
+		return isRedis(e.Address)
 	}
 	return !e.inProcess()
 }

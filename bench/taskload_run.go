@@ -39,7 +39,7 @@ func runTaskLoad(ctx context.Context, c Config, w Workload) (Result, error) {
 	if spec.belfryOnly() && c.Peer != nil {
 		return Result{}, fmt.Errorf("the %s workload runs only on belfry; choose another workload", spec.name)
 	}
-	if spec.redisOnly && !spec.runsOn(Entrant{Address: c.Address}) {
+	if spec.redisOnly && !isRedis(c.Address) {
 		return Result{}, fmt.Errorf("the %s workload runs only on Redis; choose another workload", spec.name)
 	}
 	firstPod := 0
