@@ -106,11 +106,11 @@ func (q *request) historyOf(id string) (core.JobStatus, error) {
 	}
 	for i := range job.Recent {
 		o := &job.Recent[i]
-		var last []string
+		var last string
 		if o.Error != "" {
-			last, _ = explain.OutputLines(explain.Tail(o.Output, o.Wrote), 1)
+			last = explain.LastLine(explain.Tail(o.Output, o.Wrote))
 		}
-		o.Output, o.Attempts = strings.Clone(explain.Brief(strings.Join(last, ""))), core.Attempts{}
+		o.Output, o.Attempts = strings.Clone(explain.Brief(last)), core.Attempts{}
 	}
 	return job, err
 }

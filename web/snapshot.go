@@ -243,8 +243,7 @@ func (f *snapshotCache) incidents(ctx context.Context, since time.Time) ([]core.
 				continue
 			}
 			known[o.Trigger] = true
-			last, _ := explain.OutputLines(explain.Tail(o.Output, o.Wrote), 1)
-			o.Output = strings.Join(last, "")
+			o.Output = explain.LastLine(explain.Tail(o.Output, o.Wrote))
 			list = append(list, o)
 		}
 		return nil

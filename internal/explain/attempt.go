@@ -58,7 +58,7 @@ func (a *Attempt) String() string {
 	if a.Pod != "" {
 		text += " on " + a.Pod
 	}
-	return strings.Join(append(append([]string{text}, NonEmpty(a.Why)...), NonEmpty(Brief(a.Error))...), ": ")
+	return JoinNonEmpty(": ", text, a.Why, Brief(a.Error))
 }
 
 // Next describes when the following attempt starts or started.
@@ -94,14 +94,6 @@ func (a *Attempt) Details(most int, format termtext.Format) []string {
 		lines = append([]string{fmt.Sprintf("... %d earlier lines omitted", cut)}, lines...)
 	}
 	return lines
-}
-
-// NonEmpty returns a list that holds text, or nil if text is empty.
-func NonEmpty(text string) []string {
-	if text == "" {
-		return nil
-	}
-	return []string{text}
 }
 
 // IsWaiting reports whether a run is queued or is waiting for another attempt.

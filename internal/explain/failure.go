@@ -30,11 +30,11 @@ func OutcomePhrase(k core.OutcomeKind) string {
 // if the error already contains it.
 func CauseOf(o *core.Outcome) string {
 	text := cmp.Or(o.Error, o.Reason)
-	last, _ := OutputLines(Tail(o.Output, o.Wrote), 1)
-	if len(last) == 0 || text == "" || strings.Contains(Printable(text), strings.TrimSpace(last[0])) {
+	last := LastLine(Tail(o.Output, o.Wrote))
+	if text == "" || strings.Contains(Printable(text), strings.TrimSpace(last)) {
 		return Brief(text)
 	}
-	return Brief(text) + ": " + Brief(last[0])
+	return Brief(text) + ": " + Brief(last)
 }
 
 // Usually returns the median duration of the successful runs in recent, in milliseconds. It returns

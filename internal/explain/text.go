@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -33,6 +34,17 @@ func FormatOutput(text string, n int, format termtext.Format) (lines []string, c
 		lines = append(lines, strings.ReplaceAll(format(line), "\t", "    "))
 	}
 	return lines, cut
+}
+
+// LastLine returns the last line of a program's output as [OutputLines] does, or "" if there is none.
+func LastLine(text string) string {
+	last, _ := OutputLines(text, 1)
+	return strings.Join(last, "")
+}
+
+// JoinNonEmpty joins the parts that are not empty.
+func JoinNonEmpty(separator string, parts ...string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return part == "" }), separator)
 }
 
 // ListWords joins items as in "a, b and c".

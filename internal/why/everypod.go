@@ -64,7 +64,7 @@ func (f *Facts) otherPodRuns() []string {
 		o := &f.job.Recent[i]
 		text := o.Kind.String()
 		if explain.Bad(o.Kind) {
-			text = strings.Join(append([]string{text}, explain.NonEmpty(explain.CauseOf(o))...), ": ")
+			text = explain.JoinNonEmpty(": ", text, explain.CauseOf(o))
 		}
 		add(o.Fire, o.Pod, text)
 	}

@@ -2,7 +2,6 @@ package why
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -81,7 +80,7 @@ func (f *Facts) outcomeText() string {
 	if !o.Started.IsZero() {
 		text += fmt.Sprintf(", after %v", explain.Round(o.Ended.Sub(o.Started)))
 	}
-	return strings.Join(slices.DeleteFunc([]string{text, o.Reason, termtext.Plain(o.Error)}, func(part string) bool { return part == "" }), ": ")
+	return explain.JoinNonEmpty(": ", text, o.Reason, termtext.Plain(o.Error))
 }
 
 // explainMisfire explains a fire time that was skipped on request or found too late.

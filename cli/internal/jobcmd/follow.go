@@ -227,13 +227,9 @@ func (f *runFollower) printOutcome(o *core.Outcome) {
 		f.printAttempt(&list[i], o.Ended)
 	}
 	if len(list) == 0 { // the run was cancelled before its first attempt
-		fmt.Fprintln(f.w, output.Cell(outcomeText(o)))
+		fmt.Fprintln(f.w, output.Cell(jobtext.OutcomeText(o)))
 	}
 	f.outcome = o
-}
-
-func outcomeText(o *core.Outcome) string {
-	return jobtext.WithCause(o.Kind.String(), jobtext.OutcomeRemark(*o), "")
 }
 
 // printAttempt prints the result of an attempt, unless it has already been printed.

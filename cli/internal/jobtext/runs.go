@@ -10,44 +10,44 @@ import (
 
 // LiveRemark returns the text of the REMARK column for a run that has not ended.
 func LiveRemark(r *core.RunStatus) string {
-	text := explain.NonEmpty(r.Params.String())
-	text = append(text, explain.NonEmpty(explain.Backfilled(r.Cause, r.Nominal))...)
+	parts := []string{r.Params.String(), explain.Backfilled(r.Cause, r.Nominal)}
 	switch {
 	case r.Cancel != "":
-		text = append(text, "is being cancelled: "+r.Cancel)
+		parts = append(parts, "is being cancelled: "+r.Cancel)
 	case r.State == core.RunWaiting:
-		text = append(text, "until "+explain.UTC(r.At))
+		parts = append(parts, "until "+explain.UTC(r.At))
 	}
 	if n := len(r.Attempts); n > 0 {
 		a := explain.AttemptOf(&r.Attempts[n-1])
-		text = append(text, fmt.Sprintf("attempt %d %s", a.Number, WithCause(a.Result(), a.Error, a.Tail())))
+		parts = append(parts, fmt.Sprintf("attempt %d %s", a.Number, WithCause(a.Result(), a.Error, a.Tail())))
 	}
-	return strings.Join(text, "; ")
+	return explain.JoinNonEmpty("; ", parts...)
 }
 
 // OutcomeRemark returns the text of the REMARK column for an outcome.
 func OutcomeRemark(o core.Outcome) string {
-	text := explain.NonEmpty(o.Params.String())
-	text = append(text, explain.NonEmpty(explain.Backfilled(o.Cause, o.Nominal))...)
+	var span string
 	if o.Count > 1 {
-		text = append(text, fmt.Sprintf("%d fire times, through %s", o.Count, explain.UTC(o.Through)))
+		span = fmt.Sprintf("%d fire times, through %s", o.Count, explain.UTC(o.Through))
 	}
-	text = append(text, explain.NonEmpty(o.Reason)...)
-	if o.Kind == core.Succeeded && len(text) > 0 {
+	text := explain.JoinNonEmpty(": ", o.Params.String(), explain.Backfilled(o.Cause, o.Nominal), span, o.Reason)
+	if o.Kind == core.Succeeded && text != "" {
 		o.Output = "" // the remark is more useful than the output of a successful run
 	}
-	return WithCause(strings.Join(text, ": "), o.Error, explain.Tail(o.Output, o.Wrote))
+	return WithCause(text, o.Error, explain.Tail(o.Output, o.Wrote))
 }
+
+// OutcomeText returns the kind of an outcome, followed by its [OutcomeRemark].
+func OutcomeText(o *core.Outcome) string { return WithCause(o.Kind.String(), OutcomeRemark(*o), "") }
 
 // WithCause appends an error and the last line of output to text. Most programs print the cause of
 // a failure on their last line.
 func WithCause(text, err, output string) string {
-	parts := explain.NonEmpty(text)
-	parts = append(parts, explain.NonEmpty(explain.Brief(err))...)
-	if last, _ := explain.OutputLines(output, 1); len(last) > 0 && !strings.Contains(explain.Printable(err), strings.TrimSpace(last[0])) {
-		parts = append(parts, explain.NonEmpty(explain.Brief(last[0]))...)
+	last := explain.LastLine(output)
+	if strings.Contains(explain.Printable(err), strings.TrimSpace(last)) {
+		last = ""
 	}
-	return strings.Join(parts, ": ")
+	return explain.JoinNonEmpty(": ", text, explain.Brief(err), explain.Brief(last))
 }
 
 // AttemptsOf returns the attempts of a finished run. The list is empty if the run never started.

@@ -77,7 +77,7 @@ func awaitOutcome(ctx context.Context, env *cmdutil.Env, c *cli.Context, s clien
 func writeOutcome(w io.Writer, id string, o *core.Outcome, format termtext.Format) {
 	attempts := jobtext.AttemptsOf(o)
 	if len(attempts) == 0 || o.Started.IsZero() { // for example, the task was cancelled or reached its deadline while it waited
-		fmt.Fprintln(w, output.Cell(id), output.Cell(jobtext.WithCause(o.Kind.String(), jobtext.OutcomeRemark(*o), "")))
+		fmt.Fprintln(w, output.Cell(id), output.Cell(jobtext.OutcomeText(o)))
 		return
 	}
 	last := &attempts[len(attempts)-1]
