@@ -12,12 +12,12 @@ import (
 // ParseTrigger parses the format of [core.Trigger.String]. A job ID may contain "@", so the
 // character is a separator only if a valid time follows it.
 func ParseTrigger(text string) (core.Trigger, bool) {
-	at := strings.LastIndexByte(text, '@')
-	if at < 1 {
+	job, at, found := strings.CutLast(text, "@")
+	if !found || job == "" {
 		return core.Trigger{}, false
 	}
-	fire, err := time.Parse(time.RFC3339Nano, text[at+1:])
-	return core.Trigger{Job: text[:at], Fire: fire.UTC()}, err == nil
+	fire, err := time.Parse(time.RFC3339Nano, at)
+	return core.Trigger{Job: job, Fire: fire.UTC()}, err == nil
 }
 
 // An Inspector reads a job's status, as [core.Scheduler.Inspect] does.

@@ -98,9 +98,7 @@ func (g *collector) noteCutHistory(job *core.JobStatus) {
 			continue
 		}
 		kept += uint64(max(o.Count, 1))
-		if oldest.IsZero() || o.Ended.Before(oldest) {
-			oldest = o.Ended
-		}
+		oldest = explain.Earliest(oldest, o.Ended)
 	}
 	cut := kept < job.Counts.Fires-job.Counts.Pending && oldest.After(g.query.since)
 	if cut && len(g.cutHistories) < core.MaxSurvey {
