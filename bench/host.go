@@ -25,9 +25,6 @@ const (
 	// putters is the number of goroutines that store jobs concurrently.
 	putters = 4
 
-	// drainFor is added to the handler time to give a stopping pod's drain timeout.
-	drainFor = 5 * time.Second
-
 	// envSessionTTL names the environment variable that overrides the pods' session TTL. Tests set
 	// a long TTL, so that a stalled machine cannot make a pod lose its runs.
 	envSessionTTL = "BELFRY_BENCH_SESSION_TTL"
@@ -241,7 +238,7 @@ func (h *host) run(ctx context.Context, n int) error {
 		queue = "default" // the run has its own namespace, and a queue name would add to each task's size
 	}
 	s, err := core.New(store, &core.Options{
-		Name: podName(n), Concurrency: w.Concurrency, Queues: []string{queue}, Drain: w.Handler + drainFor, SessionTTL: ttl, Logger: h.log,
+		Name: podName(n), Concurrency: w.Concurrency, Queues: []string{queue}, Drain: w.Drain(), SessionTTL: ttl, Logger: h.log,
 	})
 	if err != nil {
 		return err

@@ -29,32 +29,27 @@ type proc struct {
 }
 
 // launch starts the host processes and their pods, and returns each host's ready response. The
-// processes exit when ctx is cancelled.
-func launch(ctx context.Context, command func(ctx context.Context) *exec.Cmd, requests []startRequest) (*fleet, []readyResponse, error) {
-	f := &fleet{}
+// processes exit when ctx is cancelled. The caller must end the fleet even if launch fails.
+func (f *fleet) launch(ctx context.Context, command func(ctx context.Context) *exec.Cmd, requests []startRequest) ([]readyResponse, error) {
 	for i := range requests {
 		p, err := spawn(command(ctx), requests[i].Pods)
 		if err != nil {
-			_ = f.end() // err is the more useful error
-			return nil, nil, err
+			return nil, err
 		}
 		f.procs = append(f.procs, p)
 	}
 	responses, err := f.callAll(ctx, func(i int) request { return request{Start: &requests[i]} })
+	if err != nil {
+		return nil, err
+	}
 	ready := make([]readyResponse, len(responses))
 	for i, a := range responses {
-		if a.Ready == nil && err == nil {
-			err = fmt.Errorf("%s: the process sent an unexpected response to the start request", f.procs[i].name())
+		if a.Ready == nil {
+			return nil, fmt.Errorf("%s: the process sent an unexpected response to the start request", f.procs[i].name())
 		}
-		if err == nil {
-			ready[i] = *a.Ready
-		}
+		ready[i] = *a.Ready
 	}
-	if err != nil {
-		_ = f.end() // err is the more useful error
-		return nil, nil, err
-	}
-	return f, ready, nil
+	return ready, nil
 }
 
 func spawn(cmd *exec.Cmd, pods []int) (*proc, error) {
@@ -133,11 +128,8 @@ func (f *fleet) kill() error {
 	return errors.Join(errs...)
 }
 
-// maxPodMemory returns the private memory (RssAnon) of the largest pod, in bytes. It returns 0 if
-// the system does not report it or the pods share a process.
-func (f *fleet) maxPodMemory() int64 { return f.maxMemory("RssAnon") }
-
-// maxMemory is like maxPodMemory for any memory field of /proc/PID/status.
+// maxMemory returns the largest value of a memory field of /proc/PID/status among the pods, in bytes.
+// It returns 0 if the system does not report the field or the pods share a process.
 func (f *fleet) maxMemory(field string) int64 {
 	most := int64(0)
 	for _, p := range f.procs {

@@ -150,7 +150,8 @@ func (r *run) withCluster[T any](ctx context.Context, do func(context.Context) (
 	if err == nil {
 		result, err = do(ctx)
 	}
-	switch err = errors.Join(err, r.cleanUp(context.WithoutCancel(ctx))); {
+	err = errors.Join(err, r.cleanUp(context.WithoutCancel(ctx)))
+	switch {
 	case err == nil:
 		return result, nil
 	case ctx.Err() != nil:
@@ -164,7 +165,8 @@ func (r *run) start(ctx context.Context) (err error) {
 		return err
 	}
 	r.Progress("starting %d pods on %s", r.w.Pods, backend.Redact(r.Address))
-	if r.fleet, r.ready, err = launch(ctx, r.Command, r.startRequests()); err != nil {
+	r.fleet = &fleet{}
+	if r.ready, err = r.fleet.launch(ctx, r.Command, r.startRequests()); err != nil {
 		return err
 	}
 	return r.connect(ctx)

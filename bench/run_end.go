@@ -87,12 +87,12 @@ func (r *run) facts(ctx context.Context) ([]figure.Fact, error) {
 
 // cleanUp stops any remaining processes and removes the run's keys and files.
 func (r *run) cleanUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.Wait+time.Duration(r.w.storedJobs()+2*r.w.Tasks)*time.Millisecond)
-	defer cancel()
-	var errs []error
 	if r.fleet != nil {
 		_ = r.fleet.end() // the run has already failed or has its results
 	}
+	ctx, cancel := context.WithTimeout(ctx, r.Wait+time.Duration(r.w.storedJobs()+2*r.w.Tasks)*time.Millisecond)
+	defer cancel()
+	var errs []error
 	if r.store != nil {
 		r.Progress("removing the jobs")
 		errs = append(errs, r.target.clean(ctx), r.store.Close())

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/belfry-io/belfry/bench/figure"
@@ -88,11 +87,7 @@ func overloadProducer(client *core.Scheduler) *pod {
 func (r *taskLoadRun) sustain(ctx context.Context, plan overloadPlan, backlog, urgent *pod) {
 	load, cancel := context.WithDeadline(ctx, plan.end())
 	defer cancel()
-	var (
-		wg   sync.WaitGroup
-		errs [2]error
-	)
-	for i, produce := range []func() error{
+	producers := []func() error{
 		func() error { return r.refill(load, backlog) },
 		func() error {
 			if err := wait(load, time.Until(plan.window.From)); err != nil {
@@ -101,16 +96,15 @@ func (r *taskLoadRun) sustain(ctx context.Context, plan overloadPlan, backlog, u
 			_, err := urgent.submitAll(load, plan.urgent())
 			return err
 		},
-	} {
-		wg.Go(func() {
-			if err := produce(); time.Now().Before(plan.end()) {
-				errs[i] = err
-			}
-		})
 	}
-	wg.Wait()
+	err := inParallel(len(producers), func(i int) error {
+		if err := producers[i](); time.Now().Before(plan.end()) {
+			return err
+		}
+		return nil // the deadline has ended the producer
+	})
 	<-load.Done()
-	if err := errors.Join(errs[:]...); err != nil {
+	if err != nil {
 		r.note("a producer stopped early: %v", err)
 	}
 }

@@ -35,7 +35,7 @@ func (r *run) measure(ctx context.Context, m *measured) error {
 		}
 		m.hosts = append(m.hosts, *a.Measure)
 	}
-	m.memory = r.fleet.maxPodMemory()
+	m.memory = r.fleet.maxMemory("RssAnon")
 	return nil
 }
 

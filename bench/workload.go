@@ -101,6 +101,9 @@ func (w *Workload) Validate() error {
 // Rate returns the number of triggers per second.
 func (w *Workload) Rate() float64 { return float64(w.Jobs) / w.Every.Seconds() }
 
+// Drain returns how long a stopping pod waits for its handlers.
+func (w *Workload) Drain() time.Duration { return w.Handler + 5*time.Second }
+
 func (w *Workload) every() core.Schedule { return core.Every(w.Every) }
 
 // schedule returns the schedule of job n in a run whose jobs begin to fire at the given time.

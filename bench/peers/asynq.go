@@ -96,7 +96,7 @@ func (j asynqJobs) GetConfigs() ([]*asynq.PeriodicTaskConfig, error) { return j,
 
 func asynqServer(p *bench.PeerPod) *asynq.Server {
 	return asynq.NewServer(asynq.RedisClientOpt{Addr: redisAddr(p)}, asynq.Config{
-		Concurrency: p.Workload.Concurrency, TaskCheckInterval: asynqCheckFor(&p.Workload), LogLevel: asynq.FatalLevel, ShutdownTimeout: p.Workload.Handler + drainFor,
+		Concurrency: p.Workload.Concurrency, TaskCheckInterval: asynqCheckFor(&p.Workload), LogLevel: asynq.FatalLevel, ShutdownTimeout: p.Workload.Drain(),
 	})
 }
 

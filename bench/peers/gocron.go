@@ -68,7 +68,7 @@ func runGocron(ctx context.Context, p *bench.PeerPod, ready func(), hold time.Du
 	client := goredis.NewClient(&goredis.Options{Addr: redisAddr(p), PoolSize: gocronPool})
 	defer client.Close() //nolint:errcheck // no writes are pending
 	s, err := gocron.NewScheduler(
-		gocron.WithDistributedLocker(newLocker(client, hold)), gocron.WithLocation(time.UTC), gocron.WithStopTimeout(p.Workload.Handler+drainFor),
+		gocron.WithDistributedLocker(newLocker(client, hold)), gocron.WithLocation(time.UTC), gocron.WithStopTimeout(p.Workload.Drain()),
 	)
 	if err != nil {
 		return fmt.Errorf("create a scheduler: %w", err)

@@ -74,12 +74,13 @@ func (o *options) experiments(p *peer) []bench.Experiment {
 
 // figure runs e and returns its figure.
 func (o *options) figure(ctx context.Context, p *peer, e *bench.Experiment, repeat int) figure.Figure {
-	x := figure.Figure{Part: e.Part, Workload: e.Workload.Info(), Repeat: repeat, Subject: p.subject(&e.Workload), Notes: p.notes}
-	if p.check != nil {
-		if err := p.check(&e.Workload); err != nil {
-			x.LeftOut, x.Unsupported = err.Error(), true
-			return x
-		}
+	x := figure.Figure{Part: e.Part, Workload: e.Workload.Info(), Repeat: repeat, Subject: p.subject(&e.Workload)}
+	if e.Part != figure.Tasks {
+		x.Notes = p.notes
+	}
+	if err := p.unsupported(&e.Workload); err != nil {
+		x.LeftOut, x.Unsupported = err.Error(), true
+		return x
 	}
 	c := p.config()
 	c.Search = o.end

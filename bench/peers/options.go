@@ -112,11 +112,6 @@ func (o *options) check(names, output string) error {
 	}
 	var err error
 	o.peers, err = choose(names)
-	if o.workload.Tasks > 0 {
-		for i := range o.peers {
-			o.peers[i] = o.peers[i].forTasks()
-		}
-	}
 	return err
 }
 

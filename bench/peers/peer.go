@@ -22,13 +22,13 @@ type peer struct {
 	server string // the variant of a Redis store, as bench.Servers names it; empty for no persistence
 	alone  bool   // the scheduler has no cluster mode, so one pod runs all jobs
 
-	settings func(w *bench.Workload) []figure.Fact
-	notes    []string                      // caveats for interpreting the results
-	check    func(w *bench.Workload) error // rejects unsupported workloads, which are skipped; nil accepts all
-
 	open    func(ctx context.Context) (bench.PeerStore, error) // starts the store; if nil, package bench starts it
 	settled func(ctx context.Context, address string) error    // waits for coordination such as a leader election; may be nil
-	run     bench.PeerRun
+
+	run      bench.PeerRun // runs a pod with recurring jobs; nil if the peer has none
+	settings func(w *bench.Workload) []figure.Fact
+	notes    []string                      // caveats for interpreting the results of jobs
+	check    func(w *bench.Workload) error // rejects unsupported workloads of jobs; nil accepts all
 
 	runTasks     bench.PeerRun // runs a pod of the task benchmark; nil if the peer does not take part in it
 	taskSettings func(w *bench.Workload) []figure.Fact
@@ -51,22 +51,17 @@ func peers() []peer {
 	return append([]peer{gocronPeer(), gocronReleasedPeer(), asynqPeer(), asynqUniquePeer(), riverPeer(), quartzPeer(), natsPeer()}, temporalPeers()...)
 }
 
-// forTasks returns p as it is configured for the task benchmark.
-func (p *peer) forTasks() peer {
-	t := *p
-	t.notes, t.check = nil, nil
-	if p.runTasks == nil {
-		t.check = func(*bench.Workload) error { return fmt.Errorf("the task benchmark has no setup for %s", p.name) }
-	} else {
-		t.settings = p.taskSettings
-		t.check = func(w *bench.Workload) error {
-			if !slices.Contains(t.taskLoads, w.TaskLoad) {
-				return fmt.Errorf("the %s workload has no setup for %s", cmp.Or(w.TaskLoad, "mixed"), t.name)
-			}
-			return nil
-		}
+// unsupported returns an error if p cannot run the workload.
+func (p *peer) unsupported(w *bench.Workload) error {
+	switch {
+	case w.Tasks > 0 && p.runTasks == nil:
+		return fmt.Errorf("the task benchmark has no setup for %s", p.name)
+	case w.Tasks > 0 && !slices.Contains(p.taskLoads, w.TaskLoad):
+		return fmt.Errorf("the %s workload has no setup for %s", cmp.Or(w.TaskLoad, "mixed"), p.name)
+	case w.Tasks == 0 && p.check != nil:
+		return p.check(w)
 	}
-	return t
+	return nil
 }
 
 func (p *peer) storeName() string { return cmp.Or(p.server, string(p.store)) }
@@ -83,6 +78,9 @@ func (p *peer) config() bench.Config {
 // subject describes p for a figure.
 func (p *peer) subject(w *bench.Workload) figure.Subject {
 	s := figure.Subject{Name: p.name, Version: bench.ModuleVersion(p.module), Settings: p.settings(w)}
+	if w.Tasks > 0 && p.runTasks != nil {
+		s.Settings = p.taskSettings(w)
+	}
 	if p.store != noStore {
 		s.Store = p.storeName()
 	}
@@ -107,10 +105,5 @@ func redisAddr(p *bench.PeerPod) string {
 	return u.Host
 }
 
-const (
-	// startWithin is the startup timeout for the pods and the server.
-	startWithin = 3 * time.Minute
-
-	// drainFor is added to the handler time to give a stopping pod's drain timeout.
-	drainFor = 5 * time.Second
-)
+// startWithin is the startup timeout for the pods and the server.
+const startWithin = 3 * time.Minute

@@ -71,7 +71,7 @@ func runQuartz(ctx context.Context, p *bench.PeerPod, ready func()) error {
 	ready()
 	<-ctx.Done()
 	s.Stop()
-	stopping, cancel := context.WithTimeout(lasting, p.Workload.Handler+drainFor)
+	stopping, cancel := context.WithTimeout(lasting, p.Workload.Drain())
 	defer cancel()
 	s.Wait(stopping)
 	return nil

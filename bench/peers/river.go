@@ -167,7 +167,7 @@ func runRiverClient(ctx context.Context, p *bench.PeerPod, poolSize int32, confi
 	}
 	ready(client)
 	<-ctx.Done()
-	stopping, cancel := context.WithTimeout(lasting, p.Workload.Handler+drainFor)
+	stopping, cancel := context.WithTimeout(lasting, p.Workload.Drain())
 	defer cancel()
 	if err := client.Stop(stopping); err != nil {
 		return fmt.Errorf("stop: %w", err)

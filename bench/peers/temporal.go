@@ -97,7 +97,7 @@ func runTemporal(ctx context.Context, p *bench.PeerPod, ready func()) error {
 		return fmt.Errorf("connect: %w", err)
 	}
 	defer c.Close()
-	w := worker.New(c, temporalQueue, worker.Options{MaxConcurrentLocalActivityExecutionSize: p.Workload.Concurrency, WorkerStopTimeout: p.Workload.Handler + drainFor})
+	w := worker.New(c, temporalQueue, worker.Options{MaxConcurrentLocalActivityExecutionSize: p.Workload.Concurrency, WorkerStopTimeout: p.Workload.Drain()})
 	work := &temporalWork{p}
 	w.RegisterWorkflowWithOptions(work.Fire, workflow.RegisterOptions{Name: "fire"})
 	if err := w.Start(); err != nil {

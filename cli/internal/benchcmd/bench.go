@@ -133,7 +133,7 @@ func newBenchPlan(env *cmdutil.Env, c *cli.Context) (*benchPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	payload, err := parseSize("payload", c.String("payload"))
+	payload, err := parsePayload(c.String("payload"))
 	if err != nil {
 		return nil, err
 	}

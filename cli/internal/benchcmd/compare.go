@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -135,8 +136,11 @@ func allRunsValid(file *figure.File) bool {
 // newComparison builds a comparison from the flags.
 func newComparison(env *cmdutil.Env, c *cli.Context) (*bench.Comparison, error) {
 	l := listParser{c: c}
-	rates, pods, handlers, payloads := l.floats("rate"), l.ints("pods"), l.durations("handler-time"), l.sizes("payload")
-	jobs := l.ints("jobs")
+	rates := l.list("rate", "a number", func(s string) (float64, error) { return strconv.ParseFloat(s, 64) })
+	pods := l.list("pods", "a whole number", strconv.Atoi)
+	handlers := l.list("handler-time", "a duration such as 10ms", time.ParseDuration)
+	payloads := l.list("payload", "a size such as 200 or 4KiB", parsePayload)
+	jobs := l.list("jobs", "a whole number", strconv.Atoi)
 	for name, n := range map[string]int{"rate": len(rates), "pods": len(pods), "handler-time": len(handlers), "payload": len(payloads)} {
 		if n == 0 && l.err == nil {
 			l.err = cmdutil.Usagef("--%s is empty; give a value, or omit the flag to use the default", name)

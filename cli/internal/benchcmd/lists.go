@@ -3,7 +3,6 @@ package benchcmd
 import (
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -16,23 +15,8 @@ type listParser struct {
 	err error
 }
 
-func (l *listParser) ints(flag string) []int {
-	return listOf(l, flag, "a whole number", strconv.Atoi)
-}
-
-func (l *listParser) floats(flag string) []float64 {
-	return listOf(l, flag, "a number", func(s string) (float64, error) { return strconv.ParseFloat(s, 64) })
-}
-
-func (l *listParser) durations(flag string) []time.Duration {
-	return listOf(l, flag, "a duration such as 10ms", time.ParseDuration)
-}
-
-func (l *listParser) sizes(flag string) []int {
-	return listOf(l, flag, "a size such as 200 or 4KiB", func(s string) (int, error) { return parseSize(flag, s) })
-}
-
-func listOf[V any](l *listParser, flag, what string, parse func(string) (V, error)) []V {
+// list returns the values of a flag. The argument what describes a valid value for the error message.
+func (l *listParser) list[V any](flag, what string, parse func(string) (V, error)) []V {
 	var all []V
 	for _, text := range cmdutil.ParseList(l.c.String(flag)) {
 		v, err := parse(text)
@@ -44,8 +28,8 @@ func listOf[V any](l *listParser, flag, what string, parse func(string) (V, erro
 	return all
 }
 
-// parseSize parses a number of bytes, such as "200" or "4KiB".
-func parseSize(flag, text string) (int, error) {
+// parsePayload parses a number of bytes, such as "200" or "4KiB".
+func parsePayload(text string) (int, error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -61,7 +45,7 @@ func parseSize(flag, text string) (int, error) {
 	}
 	n, err := strconv.ParseUint(strings.TrimSpace(number), 10, 31)
 	if err != nil {
-		return 0, cmdutil.Usagef("--%s: %q is not a size; use a value such as 200 or 4KiB", flag, text)
+		return 0, cmdutil.Usagef("--payload: %q is not a size; use a value such as 200 or 4KiB", text)
 	}
 	return int(n) * unit, nil
 }
