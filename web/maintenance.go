@@ -10,7 +10,7 @@ type maintenanceResponse struct {
 	core.Maintenance
 
 	Effect   string   `json:"effect"`   // what happens to the work that becomes due during a hold
-	Warnings []string `json:"warnings"` // always empty
+	Warnings []string `json:"warnings"` // about the hold that the request has just started
 }
 
 func (q *request) maintenance() (any, error) { return q.readMaintenance() }

@@ -103,7 +103,7 @@ func routeTable() []route {
 		{method: get, path: pathTokens, operation: operation.ManageTokens, handle: (*request).tokens, out: tokenList{}, summary: "List the named tokens, without their secrets"},
 		{method: post, path: pathTokens, operation: operation.ManageTokens, handle: withBody((*request).createToken), in: core.Token{}, out: tokenResponse{}, summary: "Create a named token and return its secret"},
 		{method: del, path: pathTokens + "/{name}", operation: operation.ManageTokens, handle: (*request).revokeToken, summary: "Revoke a named token"},
-		{method: get, path: "/maintenance", operation: operation.ReadCluster, handle: (*request).maintenance, out: maintenanceResponse{}, summary: "List the holds, cordons and overrides, with warnings about pods that ignore them"},
+		{method: get, path: "/maintenance", operation: operation.ReadCluster, handle: (*request).maintenance, out: maintenanceResponse{}, summary: "List the holds, cordons and overrides"},
 		{method: put, path: pathHold, operation: operation.HoldStarts, selective: true, handle: withBody((*request).hold), in: core.Hold{}, out: maintenanceResponse{}, summary: "Hold new starts in the fleet or in one queue"},
 		{method: del, path: pathHold, operation: operation.HoldStarts, selective: true, handle: (*request).endHold, query: []string{"queue"}, summary: "End the hold on the fleet or on one queue"},
 		{method: put, path: pathCordon, operation: operation.CordonPod, handle: withBody((*request).cordon), in: cancelBody{}, summary: "Stop a pod from starting runs"},
