@@ -59,7 +59,7 @@ func batchIndependent(e *env) error {
 		create(dueRecord("g", time.Second)),
 		create(record("h")),
 	}
-	results := e.applyBatch(e.store, ops)
+	results := e.apply(e.store, ops...).Results
 	want := []error{core.ErrConflict, nil, core.ErrConflict, nil, core.ErrConflict, nil, core.ErrInvalid, nil, nil}
 	for i, res := range results {
 		if !errors.Is(res.Err, want[i]) {
@@ -126,7 +126,7 @@ func batchOrder(e *env) error {
 		}
 		ops = append(ops, update(r, r))
 	}
-	results := e.applyBatch(e.store, ops)
+	results := e.apply(e.store, ops...).Results
 	for i, res := range results {
 		if i%2 == 0 && (!errors.Is(res.Err, core.ErrConflict) || res.Current.Key != recs[i].Key) {
 			return fmt.Errorf("result %d is for key %q (%v), want a conflict on %q", i, res.Current.Key, res.Err, recs[i].Key)
@@ -196,7 +196,7 @@ func resultErrors(e *env) error {
 		{Old: core.Record{Key: "h"}, New: good, History: []core.Entry{{Slot: -1}}},
 		create(record(strings.Repeat("k", core.MaxKey+1))),
 	}
-	results := e.applyBatch(e.store, bad)
+	results := e.apply(e.store, bad...).Results
 	for i, res := range results {
 		if !errors.Is(res.Err, core.ErrConflict) && !errors.Is(res.Err, core.ErrInvalid) {
 			return fmt.Errorf("operation %d on %.20q: got %v, want ErrConflict or ErrInvalid", i, bad[i].Old.Key, res.Err)
@@ -211,10 +211,7 @@ func resultErrors(e *env) error {
 // emptyBatch checks that an empty batch returns the store's time, epoch and server.
 func emptyBatch(e *env) error {
 	for _, ops := range [][]core.Op{nil, {}} {
-		a, err := e.store.Apply(e.ctx, ops)
-		if err != nil {
-			return fmt.Errorf("apply an empty batch: %w", err)
-		}
+		a := e.apply(e.store, ops...)
 		if len(a.Results) != 0 || a.Epoch == "" || a.Server == "" || a.Now.IsZero() != e.place.NoClock {
 			return fmt.Errorf("apply an empty batch: got %d results, now %v, epoch %q, server %q",
 				len(a.Results), a.Now, a.Epoch, a.Server)
@@ -225,12 +222,9 @@ func emptyBatch(e *env) error {
 
 // storeClock checks that the store's clock advances, or is zero if the store has no clock.
 func storeClock(e *env) error {
-	before := e.probe(e.store)
+	before := e.apply(e.store)
 	e.wait(50 * time.Millisecond)
-	next, err := e.store.Apply(e.ctx, []core.Op{create(record("a"))})
-	if err != nil {
-		return fmt.Errorf("apply: %w", err)
-	}
+	next := e.apply(e.store, create(record("a")))
 	switch passed := next.Now.Sub(before.Now); {
 	case e.place.NoClock && (!before.Now.IsZero() || !next.Now.IsZero()):
 		return fmt.Errorf("a store without a clock returned the time %v, want zero", next.Now)

@@ -54,28 +54,18 @@ func compareAndSet(e *env) error {
 	for _, version := range []uint64{0, v1.Version - 1, v1.Version + 1, 1 << 62} {
 		old := v1
 		old.Version = version
-		if _, err := e.wantRefused(e.store, update(old, other), core.ErrConflict); err != nil {
-			return err
-		}
-		if _, err := e.wantRefused(e.store, remove(old), core.ErrConflict); err != nil {
-			return err
-		}
+		e.mustRefuse(e.store, update(old, other), core.ErrConflict)
+		e.mustRefuse(e.store, remove(old), core.ErrConflict)
 	}
 	absent := record("b")
 	absent.Version = v1.Version
-	if _, err := e.wantRefused(e.store, update(absent, absent), core.ErrConflict); err != nil {
-		return err
-	}
-	if _, err := e.wantRefused(e.store, remove(absent), core.ErrConflict); err != nil {
-		return err
-	}
+	e.mustRefuse(e.store, update(absent, absent), core.ErrConflict)
+	e.mustRefuse(e.store, remove(absent), core.ErrConflict)
 	if err := e.wantRecords(e.store, v1, core.Record{Key: "b"}); err != nil {
 		return fmt.Errorf("after rejected operations: %w", err)
 	}
 	v2 := e.mustApply(e.store, update(v1, other))
-	if _, err := e.wantRefused(e.store, update(v1, want), core.ErrConflict); err != nil {
-		return fmt.Errorf("update with the previous version: %w", err)
-	}
+	e.mustRefuse(e.store, update(v1, want), core.ErrConflict)
 	return e.wantRecords(e.store, v2)
 }
 
@@ -129,18 +119,12 @@ func conflictCurrent(e *env) error {
 		if len(op.New.Spec) == 0 {
 			want.Spec = nil
 		}
-		res, err := e.wantRefused(e.store, op, core.ErrConflict)
-		if err != nil {
-			return err
-		}
+		res := e.mustRefuse(e.store, op, core.ErrConflict)
 		if err := compareRecord(res.Current, want); err != nil {
 			return fmt.Errorf("current: %w", err)
 		}
 	}
-	res, err := e.wantRefused(e.store, update(core.Record{Key: "b", Version: 1}, record("b")), core.ErrConflict)
-	if err != nil {
-		return err
-	}
+	res := e.mustRefuse(e.store, update(core.Record{Key: "b", Version: 1}, record("b")), core.ErrConflict)
 	if res.Current.Version != 0 {
 		return fmt.Errorf("Result.Current for a missing record has version %d, want 0", res.Current.Version)
 	}
@@ -162,9 +146,7 @@ func versionsNeverRepeat(e *env) error {
 			r, last = next, next.Version
 		}
 		e.mustApply(s, remove(r))
-		if _, err := e.wantRefused(s, update(r, r), core.ErrConflict); err != nil {
-			return fmt.Errorf("after the deletion: %w", err)
-		}
+		e.mustRefuse(s, update(r, r), core.ErrConflict)
 		e.disconnect(s)
 		s = e.connect()
 	}
@@ -203,7 +185,7 @@ func deleteRemoves(e *env) error {
 
 // anotherServer sends an operation whose Server field names a different server.
 func anotherServer(e *env) error {
-	a := e.probe(e.store)
+	a := e.apply(e.store)
 	op := create(record("a"))
 	op.Server = a.Server
 	r := e.mustApply(e.store, op)
@@ -211,7 +193,7 @@ func anotherServer(e *env) error {
 	next.State = []byte("next")
 	op = update(r, next)
 	op.Server = a.Server + "x"
-	results := e.applyBatch(e.store, []core.Op{op, create(record("b"))})
+	results := e.apply(e.store, op, create(record("b"))).Results
 	if results[1].Err != nil {
 		return fmt.Errorf("with another server's name in one of two operations: %v", results)
 	}

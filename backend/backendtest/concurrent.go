@@ -115,7 +115,7 @@ func hotOp(known map[string]uint64, id, round, k int) core.Op {
 // applyUntilDefinite applies a batch and resends uncertain operations until every result is
 // definite.
 func (e *env) applyUntilDefinite(s core.Store, ops []core.Op) []core.Result {
-	results := e.applyBatch(s, ops)
+	results := e.apply(s, ops...).Results
 	for i := range results {
 		for errors.Is(results[i].Err, core.ErrUncertain) {
 			res := e.applyOne(s, ops[i])

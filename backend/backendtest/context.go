@@ -187,7 +187,7 @@ func (e *env) resendCreates(ops []core.Op) []core.Record {
 	if len(ops) == 0 {
 		return nil
 	}
-	results := e.applyBatch(e.store, ops)
+	results := e.apply(e.store, ops...).Results
 	records := make([]core.Record, len(ops))
 	for i, res := range results {
 		if errors.Is(res.Err, core.ErrConflict) {

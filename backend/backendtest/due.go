@@ -130,9 +130,7 @@ func dueRefused(e *env) error {
 		remove(stale),
 		update(core.Record{Key: "b", Version: 3, Stripe: 7}, dueRecord("b", time.Hour)),
 	} {
-		if _, err := e.wantRefused(e.store, op, core.ErrConflict); err != nil {
-			return err
-		}
+		e.mustRefuse(e.store, op, core.ErrConflict)
 		if err := e.wantDue(e.store, 7, []core.Record{r}); err != nil {
 			return fmt.Errorf("after a rejected operation: %w", err)
 		}

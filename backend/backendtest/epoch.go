@@ -37,17 +37,14 @@ func epochCases() []Case {
 // epochConstant checks that the epoch is stable across calls and connections, and that the server
 // name is stable on one connection.
 func epochConstant(e *env) error {
-	want := e.probe(e.store)
+	want := e.apply(e.store)
 	if want.Epoch == "" || want.Server == "" {
 		return fmt.Errorf("epoch is %q and server is %q, want both non-empty", want.Epoch, want.Server)
 	}
 	other := e.connect()
 	for i := range 5 {
 		for _, s := range []core.Store{e.store, other} {
-			got, err := s.Apply(e.ctx, []core.Op{create(record(fmt.Sprintf("%d-%t", i, s == other)))})
-			if err != nil {
-				return fmt.Errorf("apply: %w", err)
-			}
+			got := e.apply(s, create(record(fmt.Sprintf("%d-%t", i, s == other))))
 			if got.Epoch != want.Epoch {
 				return fmt.Errorf("epoch changed to %q from %q", got.Epoch, want.Epoch)
 			}
@@ -62,11 +59,8 @@ func epochConstant(e *env) error {
 // observeEpoch writes a record so that the connection has seen the store's data, and returns the
 // epoch.
 func (e *env) observeEpoch(s core.Store) string {
-	a, err := s.Apply(e.ctx, []core.Op{create(record("told"))})
-	if err == nil {
-		err = a.Results[0].Err
-	}
-	if err != nil {
+	a := e.apply(s, create(record("told")))
+	if err := a.Results[0].Err; err != nil {
 		failf("apply: %w", err)
 	}
 	return a.Epoch
@@ -95,10 +89,7 @@ func emptied(e *env) error {
 		}
 	}
 	next := e.connect()
-	a, err := next.Apply(e.ctx, nil)
-	if err != nil {
-		return fmt.Errorf("apply an empty batch on a new connection: %w", err)
-	}
+	a := e.apply(next)
 	if (a.Epoch != before) != (e.place.Empty != nil) {
 		return fmt.Errorf("epoch is %q and was %q; store was emptied: %t", a.Epoch, before, e.place.Empty != nil)
 	}
@@ -123,10 +114,7 @@ func adopt(e *env) error {
 		if err != nil {
 			return fmt.Errorf("adopt: %w", err)
 		}
-		a, err := e.store.Apply(e.ctx, nil)
-		if err != nil {
-			return fmt.Errorf("apply after adoption: %w", err)
-		}
+		a := e.apply(e.store)
 		if a.Epoch != epoch || epoch == before || epoch == "" {
 			return fmt.Errorf("Adopt returned %q, but the epoch is %q and was %q", epoch, a.Epoch, before)
 		}

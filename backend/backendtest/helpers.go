@@ -40,23 +40,14 @@ func update(old, r core.Record) core.Op { return core.Op{Old: old, New: r} }
 // remove returns the Op that deletes the previously read record r.
 func remove(r core.Record) core.Op { return core.Op{Old: r, Delete: true} }
 
-// applyBatch applies the Ops in one request and returns a result for each.
-func (e *env) applyBatch(s core.Store, ops []core.Op) []core.Result {
+// apply applies the Ops in one request, which must be accepted as a whole.
+func (e *env) apply(s core.Store, ops ...core.Op) core.Applied {
 	a, err := s.Apply(e.ctx, ops)
+	if err == nil {
+		err = checkResultCount(ops, a.Results)
+	}
 	if err != nil {
 		failf("apply %d operations: %w", len(ops), err)
-	}
-	if err := checkResultCount(ops, a.Results); err != nil {
-		failf("apply: %w", err)
-	}
-	return a.Results
-}
-
-// probe applies an empty batch.
-func (e *env) probe(s core.Store) core.Applied {
-	a, err := s.Apply(e.ctx, nil)
-	if err != nil {
-		failf("apply an empty batch: %w", err)
 	}
 	return a
 }
@@ -71,7 +62,7 @@ func checkResultCount(ops []core.Op, results []core.Result) error {
 
 // applyOne applies a single Op and returns its result.
 func (e *env) applyOne(s core.Store, op core.Op) core.Result {
-	return e.applyBatch(s, []core.Op{op})[0]
+	return e.apply(s, op).Results[0]
 }
 
 // resolveUncertain resends an Op whose result is uncertain, as the engine does. Any store may lose
@@ -122,13 +113,13 @@ func applied(op core.Op, res core.Result) core.Record {
 	return r
 }
 
-// wantRefused applies an Op and checks that it is rejected with the error want.
-func (e *env) wantRefused(s core.Store, op core.Op, want error) (core.Result, error) {
+// mustRefuse applies an Op that must be rejected with the error want.
+func (e *env) mustRefuse(s core.Store, op core.Op, want error) core.Result {
 	res := e.applyOne(s, op)
 	if !errors.Is(res.Err, want) {
-		return res, fmt.Errorf("apply to %q at version %d: got %v, want %w", op.Old.Key, op.Old.Version, res.Err, want)
+		failf("apply to %q at version %d: got %v, want %w", op.Old.Key, op.Old.Version, res.Err, want)
 	}
-	return res, nil
+	return res
 }
 
 // createAll creates the records in batches and returns them as stored. Every operation must
@@ -146,7 +137,7 @@ func (e *env) createAll(s core.Store, recs ...core.Record) []core.Record {
 func (e *env) mustApplyAll(s core.Store, ops []core.Op) []core.Record {
 	var recs []core.Record
 	for batch := range slices.Chunk(ops, core.MaxBatch) {
-		results := e.applyBatch(s, batch)
+		results := e.apply(s, batch...).Results
 		for i, res := range results {
 			res = e.resolveUncertain(s, batch[i], res)
 			if res.Err != nil {

@@ -133,7 +133,7 @@ func refusedKeys(e *env) error {
 		good := record(fmt.Sprint("good-", i))
 		bad := record("x")
 		bad.Key = key
-		results := e.applyBatch(e.store, []core.Op{create(bad), create(good)})
+		results := e.apply(e.store, create(bad), create(good)).Results
 		if results[1].Err != nil {
 			return fmt.Errorf("batch with the invalid key %.20q and a valid key: %v", key, results)
 		}

@@ -140,9 +140,7 @@ func historyRefused(e *env) error {
 	for want, refused := range ops {
 		for _, op := range refused {
 			op.History = []core.Entry{{Slot: 1, Time: after(0), Data: []byte("x"), Incident: true}}
-			if _, err := e.wantRefused(e.store, op, want); err != nil {
-				return err
-			}
+			e.mustRefuse(e.store, op, want)
 		}
 	}
 	return cmp.Or(
@@ -204,9 +202,7 @@ func historySizes(e *env) error {
 	tooMany.History = make([]core.Entry, core.MaxEntries+1)
 	foreign.History = []core.Entry{entry("b", 0, 0)}
 	for _, op := range []core.Op{tooBig, tooMany, foreign} {
-		if _, err := e.wantRefused(e.store, op, core.ErrInvalid); err != nil {
-			return err
-		}
+		e.mustRefuse(e.store, op, core.ErrInvalid)
 	}
 	return nil
 }

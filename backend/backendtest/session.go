@@ -88,12 +88,18 @@ func (e *env) end(s core.Store, latest core.Session) {
 	}
 }
 
-// findSession looks up a session in the result of Sessions. ok reports whether it was found.
-func (e *env) findSession(s core.Store, id string) (found core.Session, ok bool) {
+// sessions lists the sessions.
+func (e *env) sessions(s core.Store) []core.Session {
 	all, err := s.Sessions(e.ctx)
 	if err != nil {
 		failf("sessions: %w", err)
 	}
+	return all
+}
+
+// findSession looks up a session in the result of Sessions. ok reports whether it was found.
+func (e *env) findSession(s core.Store, id string) (found core.Session, ok bool) {
+	all := e.sessions(s)
 	i := slices.IndexFunc(all, func(o core.Session) bool { return o.ID == id })
 	if i < 0 {
 		return found, false
@@ -135,7 +141,7 @@ func (e *env) checkSessionClock(s core.Session, before time.Time) error {
 
 // sessionOpen opens sessions on two connections.
 func sessionOpen(e *env) error {
-	a := e.probe(e.store)
+	a := e.apply(e.store)
 	got := e.open(e.store, "one")
 	want := session("one")
 	want.Beat = got.Beat

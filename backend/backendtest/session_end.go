@@ -165,10 +165,7 @@ func sessionsListed(e *env) error {
 		}
 		all = append(all, s)
 	}
-	got, err := e.store.Sessions(e.ctx)
-	if err != nil {
-		return fmt.Errorf("sessions: %w", err)
-	}
+	got := e.sessions(e.store)
 	if len(got) != len(all) {
 		return fmt.Errorf("sessions: got %d, want %d", len(got), len(all))
 	}

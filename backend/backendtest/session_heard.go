@@ -14,9 +14,7 @@ func sessionHeard(e *env) error {
 	peer := e.connect()
 	connections := []core.Store{e.store, peer}
 	for _, c := range connections { // a Locker may start listening on the first call of Sessions
-		if _, err := c.Sessions(e.ctx); err != nil {
-			return fmt.Errorf("sessions: %w", err)
-		}
+		e.sessions(c)
 	}
 	before := time.Now()
 	s := e.open(e.store, "one")

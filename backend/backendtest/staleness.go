@@ -99,10 +99,7 @@ func conflictSeen(e *env) error {
 		r, en = e.writeChange(writer, r, n)
 		op := update(old, record("a"))
 		op.Old.Key, op.Old.Stripe = "a", r.Stripe
-		res, err := e.wantRefused(e.store, op, core.ErrConflict)
-		if err != nil {
-			return err
-		}
+		res := e.mustRefuse(e.store, op, core.ErrConflict)
 		if res.Current.Version != r.Version {
 			return errors.New("the conflict did not return the latest committed version")
 		}
