@@ -100,7 +100,7 @@ func (e *endpoint) takeBack(ctx context.Context, move *meta.Move) (jobs int, err
 			p := newParcel(rec)
 			switch {
 			case p.seal != nil && p.seal.Move != 0:
-				if p.isJob() && !p.deleted() {
+				if p.holdsJob() {
 					counted[i] = true
 				}
 				return r.arrive(p, rec)

@@ -106,11 +106,7 @@ func (m *migrator) checkClocks(ctx context.Context) error {
 	skew := func() time.Duration { return (m.to.now() - m.from.now()).Duration().Abs() }
 	for i := 1; i < samples && skew() > maxStoreSkew; i++ {
 		for _, e := range []*endpoint{m.from, m.to} {
-			err := e.Retry(ctx, func(ctx context.Context) error {
-				_, err := e.Client.Ping(ctx)
-				return err
-			})
-			if err != nil {
+			if _, err := e.ping(ctx); err != nil {
 				return fmt.Errorf("compare the clocks: %w", err)
 			}
 		}

@@ -41,9 +41,7 @@ func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
 	if err != nil {
 		return err
 	}
-	stamp, err := storeio.Read(ctx, e.Conn, func(ctx context.Context, client *storeio.Client) (*storeio.Stamp, error) {
-		return client.Ping(ctx)
-	}, e.Client)
+	stamp, err := e.ping(ctx)
 	if err != nil {
 		return err
 	}
@@ -88,7 +86,4 @@ func (e *endpoint) requireAllJobs(ctx context.Context) (*meta.Move, error) {
 }
 
 // HoldsJob reports whether a record is a job or a task that has not been deleted.
-func HoldsJob(rec *storetype.Record) bool {
-	p := newParcel(rec)
-	return p.isJob() && !p.deleted()
-}
+func HoldsJob(rec *storetype.Record) bool { return newParcel(rec).holdsJob() }

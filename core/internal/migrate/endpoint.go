@@ -139,6 +139,27 @@ func (e *endpoint) updateKeys(ctx context.Context, keys []string, change changeF
 	return e.Update(ctx, storeio.Update{Keys: keys, WithSpec: true, Guard: storeio.Unguarded, Change: change.ignoringMove})
 }
 
+// updateAll changes the records that match a query, one page at a time.
+func (e *endpoint) updateAll(ctx context.Context, query storetype.ListQuery, change changeFunc) error {
+	for page, err := range e.pages(ctx, query) {
+		if err == nil {
+			err = e.updateRecords(ctx, page, change)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *endpoint) ping(ctx context.Context) (stamp *storeio.Stamp, err error) {
+	err = e.Retry(ctx, func(ctx context.Context) (err error) {
+		stamp, err = e.Client.Ping(ctx)
+		return err
+	})
+	return stamp, err
+}
+
 // readMove returns the store's current move.
 func (e *endpoint) readMove(ctx context.Context) (*meta.Move, error) {
 	return storeio.Read(ctx, e.Conn, e.Client.MoveWithin, 0)

@@ -211,7 +211,7 @@ func (m *migrator) collect(ctx context.Context, keys []string) error {
 // receiveEscrowed delivers parcels from the store's own escrow, and counts the jobs among them.
 func (r *receiver) receiveEscrowed(ctx context.Context, parcels []*parcel) (jobs int, err error) {
 	for _, p := range parcels {
-		if p.isJob() && !p.deleted() {
+		if p.holdsJob() {
 			jobs++
 		}
 		p.historyKey = keyspace.EscrowPrefix + p.rec.Key

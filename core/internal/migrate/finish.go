@@ -75,25 +75,16 @@ func (e *endpoint) refreshCalendars(ctx context.Context, arrived map[string][]by
 // repeatDeclarations makes the pods apply the job sets that they declared while the store was
 // waiting. They could not remove the jobs that had not arrived (R31).
 func (e *endpoint) repeatDeclarations(ctx context.Context) error {
-	for page, err := range e.pages(ctx, storetype.ListQuery{Prefix: keyspace.SyncPrefix}) {
-		if err != nil {
-			return err
+	return e.updateAll(ctx, storetype.ListQuery{Prefix: keyspace.SyncPrefix}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
+		r, err := records.DecodeSync(rec)
+		if err != nil || !r.Early {
+			return storeio.NoWrite()
 		}
-		err = e.updateRecords(ctx, page, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
-			r, err := records.DecodeSync(rec)
-			if err != nil || !r.Early {
-				return storeio.NoWrite()
-			}
-			r.Generation++
-			r.Done = false
-			r.Early = false
-			return storeio.Rewrite(rec, format.MarshalPlain(r)), nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		r.Generation++
+		r.Done = false
+		r.Early = false
+		return storeio.Rewrite(rec, format.MarshalPlain(r)), nil
+	})
 }
 
 // dropCensus deletes the census, so that the next survey counts the arrived jobs.
@@ -108,19 +99,10 @@ func (e *endpoint) dropCensus(ctx context.Context) error {
 
 // dropSeals deletes the seals that no arriving record has replaced.
 func (e *endpoint) dropSeals(ctx context.Context, move *meta.Move) error {
-	for page, err := range e.pages(ctx, storetype.ListQuery{}) {
-		if err != nil {
-			return err
+	return e.updateAll(ctx, storetype.ListQuery{}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
+		if seal, _ := meta.Unseal(rec); seal != nil && move.Obsolete(seal) {
+			return &storetype.Op{Delete: true}, nil
 		}
-		err = e.updateRecords(ctx, page, func(_ int, rec *storetype.Record) (*storetype.Op, error) {
-			if seal, _ := meta.Unseal(rec); seal != nil && move.Obsolete(seal) {
-				return &storetype.Op{Delete: true}, nil
-			}
-			return storeio.NoWrite()
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return storeio.NoWrite()
+	})
 }

@@ -252,7 +252,7 @@ func (m *migrator) sealAndSend(parent context.Context, batch []*parcel) error {
 		return err
 	}
 
-	jobs := slices.DeleteFunc(ready, func(p *parcel) bool { return !p.isJob() || p.deleted() })
+	jobs := slices.DeleteFunc(ready, func(p *parcel) bool { return !p.holdsJob() })
 	m.moved.Add(int64(len(jobs)))
 	return nil
 }

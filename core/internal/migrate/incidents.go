@@ -124,12 +124,18 @@ func (e *endpoint) keepHistory(ctx context.Context, rec *storetype.Record, incid
 // copyMissingIncidents adds the incidents that only the source has to the target. A job can arrive
 // without an incident that is recent but has already left the job's own history.
 func copyMissingIncidents(ctx context.Context, source, target *endpoint) error {
-	missing, err := newPendingIncidents(ctx, target)
+	missing, err := missingIncidents(ctx, source, target)
 	if err != nil {
 		return err
 	}
-	if err := missing.read(ctx, source, 0); err != nil {
-		return err
-	}
 	return missing.flush(ctx, target)
+}
+
+// missingIncidents returns the incidents that only the source has.
+func missingIncidents(ctx context.Context, source, target *endpoint) (*pendingIncidents, error) {
+	missing, err := newPendingIncidents(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	return missing, missing.read(ctx, source, 0)
 }

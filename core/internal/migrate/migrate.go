@@ -143,11 +143,7 @@ func (m *migrator) moveShared(ctx context.Context) error {
 			return err
 		}
 	}
-	for {
-		keys := m.takePending()
-		if len(keys) == 0 {
-			break
-		}
+	for keys := m.takePending(); len(keys) > 0; keys = m.takePending() {
 		if err := m.handOverKeys(ctx, keys); err != nil {
 			return err
 		}

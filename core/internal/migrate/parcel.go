@@ -47,6 +47,9 @@ func (p *parcel) deleted() bool {
 	return p.readable && p.state.Mode == step.ModeDeleted && p.state.Idle()
 }
 
+// holdsJob reports whether the record is a job or a task that has not been deleted.
+func (p *parcel) holdsJob() bool { return p.isJob() && !p.deleted() }
+
 // unused reports whether the record is a job whose state holds nothing but a cursor or a pause.
 func (p *parcel) unused() bool {
 	s := &p.state

@@ -110,7 +110,7 @@ func (r *receiver) meet(p, here *parcel) (*storetype.Op, error) {
 	switch {
 	case p.rec.Key == keyspace.TicketKey && storeio.LastTicket(&p.rec, r.now()) > storeio.LastTicket(&here.rec, r.now()):
 		return storeio.Rewrite(&here.rec, p.rec.State), nil // new tasks must follow those that arrive (R50)
-	case !p.isJob() || p.deleted():
+	case !p.holdsJob():
 		return storeio.NoWrite()
 	case here.readable && p.state.Transit.Waits():
 		// The job was still waiting for its counterpart when the move was reversed.

@@ -48,16 +48,8 @@ func (m *migrator) measureRoom(ctx context.Context) (err error) {
 		}
 		m.room.needed += size
 	}
-	return m.measureIncidents(ctx)
-}
-
-// measureIncidents adds the incidents that the target lacks.
-func (m *migrator) measureIncidents(ctx context.Context) error {
-	missing, err := newPendingIncidents(ctx, m.to)
+	missing, err := missingIncidents(ctx, m.from, m.to)
 	if err != nil {
-		return err
-	}
-	if err := missing.read(ctx, m.from, 0); err != nil {
 		return err
 	}
 	for _, entries := range missing.byKey {
