@@ -70,22 +70,33 @@ func (l *RecordLocker) OpenSession(ctx context.Context, s Session) (Session, err
 	if err := ValidSession(s); err != nil {
 		return Session{}, fmt.Errorf("open session %s: %w", s.ID, err)
 	}
-	op, err := openOp(s, 0)
-	if err != nil {
-		return Session{}, fmt.Errorf("open session %s: %w", s.ID, err)
-	}
-	op.Announce = true
-	res, now, err := l.apply(ctx, op)
+	opened, _, err := l.writeOpen(ctx, s, 0)
 	switch {
 	case errors.Is(err, ErrConflict):
 		return Session{}, fmt.Errorf("open session %s: %w", s.ID, ErrExists)
 	case err != nil:
 		return Session{}, fmt.Errorf("open session %s: %w", s.ID, err)
 	}
+	return opened, nil
+}
+
+// writeOpen writes s as an open session if the stored heartbeat matches, and returns s with its new
+// heartbeat. A heartbeat of 0 requires that the record does not exist, and announces the session. On
+// ErrConflict, writeOpen also returns the current record.
+func (l *RecordLocker) writeOpen(ctx context.Context, s Session, heartbeat uint64) (Session, Record, error) {
+	op, err := sessionOp(s, sessionHeader{Pod: s.Pod, TTL: s.TTL.String()}, heartbeat)
+	if err != nil {
+		return Session{}, Record{}, err
+	}
+	op.Announce = heartbeat == 0
+	res, now, err := l.apply(ctx, op)
+	if err != nil {
+		return Session{}, res.Current, err
+	}
 	s.Beat = res.Version
 	s.Ended = false
 	s.Now = now
-	return s, nil
+	return s, Record{}, nil
 }
 
 // RenewSession implements [Locker].
@@ -111,24 +122,14 @@ func (l *RecordLocker) renew(ctx context.Context, s Session) (Session, error) {
 		if heartbeat == 0 || s.Ended { // the write would create the session or revive an ended session
 			return Session{}, ErrSessionLost
 		}
-		op, err := openOp(s, heartbeat)
-		if err != nil {
-			return Session{}, err
-		}
-		res, now, err := l.apply(ctx, op)
-		if err == nil {
-			s.Beat = res.Version
-			s.Ended = false
-			s.Now = now
-			return s, nil
-		}
+		renewed, stored, err := l.writeOpen(ctx, s, heartbeat)
 		if !errors.Is(err, ErrConflict) {
-			return Session{}, err
+			return renewed, err
 		}
-		if res.Current.Version == 0 {
+		if stored.Version == 0 {
 			return Session{}, ErrSessionLost
 		}
-		cur, err := sessionOf(res.Current)
+		cur, err := sessionOf(stored)
 		if err != nil {
 			return Session{}, err
 		}
@@ -195,13 +196,19 @@ func (l *RecordLocker) end(ctx context.Context, id string, heartbeat uint64) err
 	return err
 }
 
-// writeEnded marks s as ended if its record has the given version. On ErrConflict, it also returns
-// the current record.
+// writeEnded marks s as ended if its record has the given version. last is the final heartbeat, and
+// at is the end time according to the store's clock. On ErrConflict, writeEnded also returns the
+// current record.
 func (l *RecordLocker) writeEnded(ctx context.Context, s Session, last, version uint64, at time.Time) (Record, error) {
-	op, err := endOp(s, last, version, at)
+	head := sessionHeader{Pod: s.Pod, Ended: true, EndedAt: at, Heartbeat: last}
+	if s.TTL > 0 {
+		head.TTL = s.TTL.String()
+	}
+	op, err := sessionOp(s, head, version)
 	if err != nil {
 		return Record{}, err
 	}
+	op.Announce = true
 	res, _, err := l.apply(ctx, op)
 	return res.Current, err
 }

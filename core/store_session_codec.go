@@ -18,24 +18,6 @@ type sessionHeader struct {
 	Heartbeat uint64    `json:"beat,omitempty"` // last heartbeat of an ended session; the ended record's version is not a heartbeat
 }
 
-// openOp returns the operation that writes s as an open session if the stored heartbeat matches. A
-// heartbeat of 0 requires that the record does not exist.
-func openOp(s Session, heartbeat uint64) (Op, error) {
-	return sessionOp(s, sessionHeader{Pod: s.Pod, TTL: s.TTL.String()}, heartbeat)
-}
-
-// endOp returns the operation that writes s as an ended session if the stored version matches. last
-// is the final heartbeat, and at is the end time according to the store's clock.
-func endOp(s Session, last, version uint64, at time.Time) (Op, error) {
-	h := sessionHeader{Pod: s.Pod, Ended: true, EndedAt: at, Heartbeat: last}
-	if s.TTL > 0 {
-		h.TTL = s.TTL.String()
-	}
-	op, err := sessionOp(s, h, version)
-	op.Announce = true
-	return op, err
-}
-
 // sessionOp returns the operation that writes head and s.Info if the record's version equals
 // heartbeat.
 func sessionOp(s Session, head sessionHeader, heartbeat uint64) (Op, error) {
