@@ -70,7 +70,7 @@ func (t *Token) validate(now time.Time) error {
 	}
 	c.Add(validate.StorableTime("expires", t.Expires))
 	if !t.Expires.IsZero() && !t.Expires.After(now) {
-		c.Field("expires", t.Expires.Format(time.RFC3339)+" is in the past", "use a future time, or omit it")
+		c.Add(errInThePast("expires", t.Expires))
 	}
 
 	badItem := func(item string) bool { return item == "" || len(item) > validate.MaxID }

@@ -191,7 +191,7 @@ func (e *AuditEntry) Visible(ctx context.Context) bool {
 			return false
 		}
 	}
-	return accessOf(ctx).allowsJob(RoleViewer, &jobdef.Job{ID: e.Name, Queue: e.Queue, Handler: e.Handler})
+	return a.allowsJob(RoleViewer, &jobdef.Job{ID: e.Name, Queue: e.Queue, Handler: e.Handler})
 }
 
 // auditEntry returns the entry for the request's latest state transition, or nil if it needs none.

@@ -176,29 +176,28 @@ func (s *Scheduler) writeCalendar(ctx context.Context, name string, text []byte)
 func describeCalendarChange(old, next []byte) (did, detail string) {
 	before, _ := decodeCalendar(&Record{Spec: old})
 	after, _ := decodeCalendar(&Record{Spec: next})
-	only := func(a, b []DayOff) (days []string) {
+	only := func(a, b []DayOff) string {
 		in := make(map[DayOff]bool, len(b))
 		for _, d := range b {
 			in[d] = true
 		}
+		var days []string
 		for _, d := range a {
 			if !in[d] {
 				days = append(days, d.Day.String())
 			}
 		}
-		return days
+		return cmp.Or(format.Abbreviate(days), "none")
 	}
 	switch {
 	case bytes.Equal(old, next):
 		return "", ""
 	case len(old) == 0:
-		return "created", "added: " + cmp.Or(format.Abbreviate(only(after.Days, nil)), "none")
+		return "created", "added: " + only(after.Days, nil)
 	case next == nil:
-		return "deleted", "removed: " + cmp.Or(format.Abbreviate(only(before.Days, nil)), "none")
+		return "deleted", "removed: " + only(before.Days, nil)
 	}
-	added := cmp.Or(format.Abbreviate(only(after.Days, before.Days)), "none")
-	removed := cmp.Or(format.Abbreviate(only(before.Days, after.Days)), "none")
-	return "edited", fmt.Sprintf("added: %s; removed: %s", added, removed)
+	return "edited", fmt.Sprintf("added: %s; removed: %s", only(after.Days, before.Days), only(before.Days, after.Days))
 }
 
 func decodeCalendar(r *Record) (Calendar, error) {

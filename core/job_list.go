@@ -33,13 +33,7 @@ type JobQuery struct {
 // and output. Use [Scheduler.Job] to read those details.
 func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, error] {
 	return func(yield func(JobStatus, error) bool) {
-		var names map[string]string
-		move, err := s.client.CurrentMove(ctx)
-		if move.Gone() {
-			err = move.MigratedError()
-		} else if err == nil {
-			names, err = s.podNames(ctx)
-		}
+		names, err := s.beginListing(ctx)
 		if err != nil {
 			yield(JobStatus{}, fmt.Errorf("list jobs: %w", err))
 			return
@@ -73,6 +67,18 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 			}
 		}
 	}
+}
+
+// beginListing returns the result of podNames, or ErrMigrated if the jobs have left the store.
+func (s *Scheduler) beginListing(ctx context.Context) (names map[string]string, err error) {
+	move, err := s.client.CurrentMove(ctx)
+	if move.Gone() {
+		return nil, move.MigratedError()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.podNames(ctx)
 }
 
 // jobPages returns an iterator over the pages of a listing of jobs, with their definitions. The

@@ -101,7 +101,7 @@ func (s *Scheduler) Create(ctx context.Context, job Job) error {
 	if err := job.Validate(); err != nil {
 		return fmt.Errorf("create job %q: %w", job.ID, err)
 	}
-	return s.request(ctx, newCreate(job.internal()))
+	return s.request(ctx, newRequest("create", job.ID, step.Event{Type: step.EventPut, Job: job.internal(), Create: true}))
 }
 
 // Edit updates a job with an optimistic read-modify-write. It reads the job, passes the job to the
@@ -111,12 +111,7 @@ func (s *Scheduler) Create(ctx context.Context, job Job) error {
 // The change function must not modify the job's ID. If the function returns an error, Edit writes
 // nothing and returns that error. Edit returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error) error {
-	req := newRequest("edit", id, step.Event{})
-	req.makes = step.EventPut
-	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
-		if spec == nil {
-			return step.Event{}, ErrNotFound
-		}
+	req := newJobRequest("edit", id, func(spec *jobdef.Spec, _ *step.State) (step.Event, error) {
 		j := publicJob(&spec.Job)
 		j.Labels = maps.Clone(j.Labels)
 		if err := change(&j); err != nil {
@@ -131,7 +126,8 @@ func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error
 		}
 		source := step.PutSource{Name: spec.Source, RemovedAt: spec.RemovedAt}
 		return step.Event{Type: step.EventPut, Job: j.internal(), Source: source}, j.Validate()
-	}
+	})
+	req.makes = step.EventPut
 	return s.request(ctx, req)
 }
 
@@ -161,11 +157,7 @@ func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Tim
 		return fmt.Errorf("pause job %q: %w", id, err)
 	}
 	if !until.IsZero() && !until.After(s.clock.Now().Store.Time()) {
-		return fmt.Errorf("pause job %q: %w", id, &FieldError{
-			Field:   "until",
-			Problem: until.Format(time.RFC3339) + " is in the past",
-			Remedy:  "use a future time, or omit it",
-		})
+		return fmt.Errorf("pause job %q: %w", id, errInThePast("until", until))
 	}
 	if err := validate.StorableTime("until", until); err != nil {
 		return fmt.Errorf("pause job %q: %w", id, err)
@@ -243,14 +235,10 @@ func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time
 // Unskip returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) Unskip(ctx context.Context, id string) ([]Skip, error) {
 	var cancelled []Skip
-	req := newRequest("unskip", id, step.Event{})
-	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
-		if spec == nil {
-			return step.Event{}, ErrNotFound
-		}
-		cancelled = publicProgress(step.ProgressOf(spec, &req.state, s.clock.Now().Store)).Skips
+	req := newJobRequest("unskip", id, func(spec *jobdef.Spec, state *step.State) (step.Event, error) {
+		cancelled = publicProgress(step.ProgressOf(spec, state, s.clock.Now().Store)).Skips
 		return step.Event{Type: step.EventUnskip}, nil
-	}
+	})
 	if err := s.request(ctx, req); err != nil {
 		return nil, err
 	}
@@ -279,11 +267,7 @@ func (s *Scheduler) RunNow(ctx context.Context, id string) (Trigger, error) {
 // it has an [AfterCompletion] schedule.
 func (s *Scheduler) Backfill(ctx context.Context, id string, from, to time.Time) (int, error) {
 	n := 0
-	req := newRequest("backfill", id, step.Event{})
-	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
-		if spec == nil {
-			return step.Event{}, ErrNotFound
-		}
+	req := newJobRequest("backfill", id, func(spec *jobdef.Spec, _ *step.State) (step.Event, error) {
 		n = spec.CountFires(spec.FirstFrom(clock.FromTime(from)), clock.FromTime(to))
 		if n > jobdef.MaxBackfillFires {
 			return step.Event{}, &FieldError{
@@ -293,7 +277,7 @@ func (s *Scheduler) Backfill(ctx context.Context, id string, from, to time.Time)
 			}
 		}
 		return step.Event{Type: step.EventBackfill, From: clock.FromTime(from), To: clock.FromTime(to)}, nil
-	}
+	})
 	if !from.Before(to) || from.IsZero() {
 		return 0, fmt.Errorf("backfill job %q: %w", id, &FieldError{
 			Field:   "to",

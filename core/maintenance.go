@@ -155,7 +155,11 @@ func checkEndsInFuture(until time.Time, now clock.Micros) error {
 	if until.IsZero() || clock.FromTime(until) > now {
 		return nil
 	}
-	return &FieldError{Field: "until", Problem: until.Format(time.RFC3339) + " is in the past", Remedy: "use a future time, or omit it"}
+	return errInThePast("until", until)
+}
+
+func errInThePast(field string, t time.Time) error {
+	return &FieldError{Field: field, Problem: t.Format(time.RFC3339) + " is in the past", Remedy: "use a future time, or omit it"}
 }
 
 // EndHold ends the hold on a queue, or the hold on the whole fleet if queue is empty. It returns

@@ -84,11 +84,9 @@ type Counts struct {
 
 // Balanced reports whether Fires equals the sum of the other counts, which means that every fire
 // time is accounted for.
-func (c Counts) Balanced() bool { return c.Fires == c.Pending+c.outcomes() }
-
-// outcomes returns the number of fire times that have an outcome.
-func (c *Counts) outcomes() uint64 {
-	return c.Succeeded + c.Failed + c.TimedOut + c.Cancelled + c.Lost + c.SkippedMisfire + c.SkippedOverlap
+func (c Counts) Balanced() bool {
+	outcomes := c.Succeeded + c.Failed + c.TimedOut + c.Cancelled + c.Lost + c.SkippedMisfire + c.SkippedOverlap
+	return c.Fires == c.Pending+outcomes
 }
 
 // An Attempt describes one unsuccessful execution of a run. It is recorded when a retry is

@@ -71,9 +71,17 @@ func newPut(j *jobdef.Job) *request {
 	return &request{verb: "put", id: j.ID, events: []step.Event{{Type: step.EventPut, Job: j}}}
 }
 
-// newCreate returns a request that puts a job only if it does not exist.
-func newCreate(j *jobdef.Job) *request {
-	return newRequest("create", j.ID, step.Event{Type: step.EventPut, Job: j, Create: true})
+// newJobRequest returns a request whose event depends on the current record of a job. The request
+// fails with ErrNotFound if the job does not exist.
+func newJobRequest(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (step.Event, error)) *request {
+	req := newRequest(verb, id, step.Event{})
+	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
+		if spec == nil {
+			return step.Event{}, ErrNotFound
+		}
+		return makeEvent(spec, &req.state)
+	}
+	return req
 }
 
 func (req *request) wrap(err error) error {

@@ -39,7 +39,7 @@ func (s *Scheduler) requestAll(ctx context.Context, requests []*request, dry boo
 			}
 		}
 	}
-	if dry || len(requests) < 2 {
+	if len(requests) < 2 {
 		return nil
 	}
 	return s.finishRequests(ctx, requests...)

@@ -15,14 +15,9 @@ import (
 
 // newCalendarRefresh returns a request that updates a job's excluded dates from its calendars.
 func newCalendarRefresh(id string) *request {
-	req := newRequest("update the excluded dates of", id, step.Event{})
-	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
-		if spec == nil {
-			return step.Event{}, ErrNotFound
-		}
+	return newJobRequest("update the excluded dates of", id, func(spec *jobdef.Spec, _ *step.State) (step.Event, error) {
 		return step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.PutSource{Name: spec.Source}}, nil
-	}
-	return req
+	})
 }
 
 // resolveDays sets the excluded dates of each job that the request puts.

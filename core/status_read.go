@@ -26,9 +26,10 @@ func (s *Scheduler) Job(ctx context.Context, id string) (JobStatus, error) {
 // active runs. In that case, [JobStatus.Deleted] is true. The deleted job stays readable until its
 // runs have ended and its tombstone (deletion marker) has expired.
 func (s *Scheduler) Inspect(ctx context.Context, id string) (JobStatus, error) {
+	fail := func(err error) (JobStatus, error) { return JobStatus{}, fmt.Errorf("get job %q: %w", id, err) }
 	recs, err := s.store.Get(ctx, GetQuery{Keys: []string{keyspace.JobPrefix + id}, Spec: true})
 	if err != nil {
-		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
+		return fail(err)
 	}
 	state, spec := step.DecodeRecord(&recs[0])
 	gone := state.Mode == step.ModeDeleted && len(state.Runs)+len(state.Recent) == 0
@@ -36,25 +37,25 @@ func (s *Scheduler) Inspect(ctx context.Context, id string) (JobStatus, error) {
 	access := accessOf(ctx)
 	outOfScope := spec != nil && !gone && !access.allowsJob(RoleViewer, &spec.Job)
 	if !access.admitsID(RoleViewer, id) || outOfScope {
-		return JobStatus{}, fmt.Errorf("get job %q: %w", id, forbidden(ctx, RoleViewer, "this job"))
+		return fail(forbidden(ctx, RoleViewer, "this job"))
 	}
 	if spec == nil {
-		return JobStatus{}, fmt.Errorf("get job %q: %w", id, s.missingJob(ctx, &recs[0]))
+		return fail(s.missingJob(ctx, &recs[0]))
 	}
 	if gone {
-		return JobStatus{}, fmt.Errorf("get job %q: %w", id, ErrNotFound)
+		return fail(ErrNotFound)
 	}
 
 	status := statusOf(recs[0].Version, spec, &state, s.clock.Now().Store)
 	names, err := s.podNames(ctx)
 	if err != nil {
-		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
+		return fail(err)
 	}
 	if err := s.addDetails(ctx, &status, &state, spec); err != nil {
-		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
+		return fail(err)
 	}
 	if err := s.addRunsWith(ctx, &status); err != nil {
-		return JobStatus{}, fmt.Errorf("get job %q: %w", id, err)
+		return fail(err)
 	}
 	status.setPodNames(names)
 	return status, nil

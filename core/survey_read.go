@@ -103,8 +103,7 @@ func (v *surveyor) readJobs(ctx context.Context, censusRecord *Record) (err erro
 		return err
 	}
 
-	limited := !v.access.AllowsAll(RoleViewer) // the counts of the census include other scopes
-	current := v.hasCurrentCensus() && !limited
+	current := v.hasCurrentCensus() && !v.Scoped // the counts of the census include other scopes
 	if v.query.CensusOnly {
 		if current {
 			v.setCensus()
@@ -132,7 +131,7 @@ func (v *surveyor) readJobs(ctx context.Context, censusRecord *Record) (err erro
 		}
 	}
 	err = v.readNotable(ctx)
-	if err == nil && limited {
+	if err == nil && v.Scoped {
 		v.Census = &Census{Jobs: len(v.Jobs), Counting: v.Census.Counting, Truncated: v.Census.Truncated}
 	}
 	return err
@@ -154,7 +153,7 @@ func (v *surveyor) counting() bool {
 // scan reads up to MaxSurvey jobs, and reports whether those were all jobs. Otherwise it passes its
 // partial count to startCensus.
 func (v *surveyor) scan(ctx context.Context) (all bool, err error) {
-	seesAllJobs := v.access.AllowsAll(RoleViewer)
+	seesAllJobs := !v.Scoped
 	defer func() { v.scheduler.fewJobs.Store(all && seesAllJobs) }()
 	fresh := &census{Pass: tally{Began: v.now}}
 	// A sample is useless if the last scan found few jobs, or if it would count other scopes.

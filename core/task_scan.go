@@ -32,14 +32,7 @@ type taskScan struct {
 // a job that the caller may see.
 func (t *taskScan) page(ctx context.Context) (tasks []JobStatus, next string, err error) {
 	s := t.scheduler
-	move, err := s.client.CurrentMove(ctx)
-	if move.Gone() {
-		err = move.MigratedError()
-	}
-	if err != nil {
-		return nil, "", err
-	}
-	names, err := s.podNames(ctx)
+	names, err := s.beginListing(ctx)
 	if err != nil {
 		return nil, "", err
 	}
