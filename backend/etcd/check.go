@@ -2,14 +2,12 @@ package etcd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/belfry-io/belfry/core"
@@ -108,7 +106,7 @@ func (s *Store) history(ctx context.Context) (h history, err error) {
 			}
 			return err
 		})
-		if errors.Is(err, rpctypes.ErrCompacted) {
+		if compacted(err) {
 			return false, nil
 		}
 		return err == nil, err

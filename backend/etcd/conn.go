@@ -43,6 +43,8 @@ func newStore(settings Settings) *Store {
 		settings.TLS = settings.TLS.Clone()
 	}
 	s := &Store{settings: settings, keys: keys{settings.Prefix}, done: make(chan struct{}), switched: make(chan struct{})}
+	s.limits.configured = limit{settings.MaxTxnOps, settings.MaxRequest - requestHead}
+	s.limits.learned = s.limits.configured
 	s.tracker.slot = rand.N(numMarks)
 	s.trimState.written = rand.N(trimEvery) // random start, so that some clients that write few incidents also trim
 	for _, i := range rand.Perm(len(settings.Endpoints)) {
@@ -71,7 +73,8 @@ func (s *Store) checkCluster(ctx context.Context) error {
 			backend.Logger(ctx).WarnContext(ctx, "this etcd version can corrupt data", slog.String("problem", problem), slog.String("do", remedy))
 		}
 	}
-	if slices.ContainsFunc(status.GetErrors(), isAlarm(pb.AlarmType_CORRUPT)) {
+	corrupt := func(line string) bool { return strings.Contains(line, "alarm:"+pb.AlarmType_CORRUPT.String()) }
+	if slices.ContainsFunc(status.GetErrors(), corrupt) {
 		return fmt.Errorf("%w: etcd reports corrupt data: %s", core.ErrRefused, remedyCorrupt)
 	}
 	gets := make([]clientv3.Op, s.settings.MaxTxnOps)
@@ -88,12 +91,6 @@ func (s *Store) checkCluster(ctx context.Context) error {
 // method would open a new connection.
 func statusOf(ctx context.Context, c *clientv3.Client) (*pb.StatusResponse, error) {
 	return pb.NewMaintenanceClient(c.ActiveConnection()).Status(ctx, &pb.StatusRequest{})
-}
-
-// isAlarm returns a function that reports whether an error line of a member's status is an alarm of
-// the given kind.
-func isAlarm(kind pb.AlarmType) func(string) bool {
-	return func(line string) bool { return strings.Contains(line, "alarm:"+kind.String()) }
 }
 
 // memberOrder returns the members in the order in which a call tries them, starting with the

@@ -103,7 +103,7 @@ func (s *Store) mergeStripes(ctx context.Context, q core.DueQuery, share int) (e
 	m := remote.Merge[entry]{Limit: q.Limit, Compare: compareEntries}
 	probe := s.dueHints.isLarge(q.Queue)
 	for rest := q.Stripes; len(rest) > 0; {
-		_, learned := s.limits.current(&s.settings)
+		learned := s.limits.current()
 		stripes := rest[:min(len(rest), learned.ops)]
 		if probe { // the first stripe's page limits the ranges of the other stripes
 			stripes, probe = stripes[:1], false

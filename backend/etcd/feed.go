@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -60,23 +59,20 @@ func (s *Store) Watch(ctx context.Context, fn func(core.Change)) error {
 	}
 }
 
-// watchLoop restarts the watch whenever it ends, until ctx is done.
+// watchLoop restarts the watch whenever it ends or fails, until ctx is done.
 func (s *Store) watchLoop(ctx context.Context, changes chan<- core.Change) {
 	for ctx.Err() == nil {
-		_ = s.watchOnce(ctx, changes) // every error is handled by starting a new watch
+		s.watchOnce(ctx, changes)
 		ctxtime.SleepOrWake(ctx, feedPause, s.done)
 	}
 }
 
-// errWatchEnded reports that an etcd watch has ended.
-var errWatchEnded = errors.New("the watch has ended")
-
 // watchOnce sends announced changes to the channel until the watch fails or the store switches
 // members.
-func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) error {
+func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) {
 	events, switched, stop, err := s.watchAnnouncements(ctx)
 	if err != nil {
-		return err
+		return
 	}
 	defer stop()
 	watchgap.Report(ctx)
@@ -86,15 +82,12 @@ func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) error
 	for {
 		select {
 		case <-ctx.Done():
-			return errWatchEnded
+			return
 		case <-switched:
-			return errWatchEnded
+			return
 		case news := <-events:
-			if err := news.Err(); err != nil {
-				return err
-			}
-			if len(news.Events) == 0 { // the channel was closed
-				return errWatchEnded
+			if news.Err() != nil || len(news.Events) == 0 { // the watch failed, or its channel was closed
+				return
 			}
 			for _, ev := range news.Events {
 				s.tracker.recordNotification(ev.GetKv().GetModRevision())
@@ -104,7 +97,7 @@ func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) error
 		case <-ping.C:
 			if silent { // detect a member that has stopped responding
 				if _, _, err := s.readOps(ctx, []*pb.RequestOp{getOp(s.keys.epoch())}); err != nil {
-					return err
+					return
 				}
 			}
 			silent = true

@@ -30,15 +30,11 @@ type limits struct {
 	learned limit
 }
 
-// current returns the configured limit and the effective limit.
-func (l *limits) current(s *Settings) (set, learned limit) {
+// current returns the effective limit.
+func (l *limits) current() limit {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.configured.ops == 0 {
-		l.configured = limit{s.MaxTxnOps, s.MaxRequest - requestHead}
-		l.learned = l.configured
-	}
-	return l.configured, l.learned
+	return l.learned
 }
 
 // shrink handles err, the error from a request built for the limit made. If the server rejected the

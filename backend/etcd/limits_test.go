@@ -31,7 +31,7 @@ func TestBatchIsOneTransaction(t *testing.T) {
 		if txns, _ := apply(t, s, creations("b", core.MaxBatch, 3000)); txns != 3 {
 			t.Errorf("%d operations of 3 kB took %d transactions at %s", core.MaxBatch, txns, allowed)
 		}
-		if set, learned := s.limits.current(&s.settings); set != learned {
+		if set, learned := s.limits.configured, s.limits.current(); set != learned {
 			t.Errorf("the server refused what was made for %+v: %+v is left", set, learned)
 		}
 	}
@@ -52,7 +52,7 @@ func TestSmallServer(t *testing.T) { //nolint:tparallel // the subtests run in o
 			e := etcdtest.Start(t, etcdtest.Options{NoFsync: true, Args: c.args})
 			s := openUnchecked(t, e.URL(longTimeout))
 			_, recs := apply(t, s, creations("a", 600, 2000))
-			_, learned := s.limits.current(&s.settings)
+			learned := s.limits.current()
 			if learned.ops > c.most.ops || learned.bytes > c.most.bytes {
 				t.Errorf("after refusals requests are made for %+v", learned)
 			}
@@ -114,7 +114,7 @@ func TestSizes(t *testing.T) {
 		}
 		apply(t, s, ops)
 	}
-	if set, learned := s.limits.current(&s.settings); set != learned {
+	if set, learned := s.limits.configured, s.limits.current(); set != learned {
 		t.Errorf("the server refused what was made for %+v: %+v is left", set, learned)
 	}
 }

@@ -2,12 +2,10 @@ package etcd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -18,7 +16,7 @@ const sessionPage = 1000 // number of sessions read per request
 func (s *Store) Sessions(ctx context.Context) ([]core.Session, error) {
 	s.startSessionWatch(ctx)
 	all, err := s.readSessions(sessionRequest(ctx))
-	for errors.Is(err, rpctypes.ErrCompacted) && ctx.Err() == nil { // the revision was compacted between two pages
+	for compacted(err) && ctx.Err() == nil { // the revision was compacted between two pages
 		all, err = s.readSessions(sessionRequest(ctx))
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ type part struct {
 // plan builds a part from as many of the remaining operations as fit in one request. It fails any
 // operation that is too large for a request of its own.
 func (s *Store) plan(b *batch) *part {
-	set, learned := s.limits.current(&s.settings)
+	learned := s.limits.current()
 	p := &part{limit: learned, onlyDeletes: b.onlyDeletes}
 	stay := b.Left[:0]
 	full := false
@@ -47,7 +47,7 @@ func (s *Store) plan(b *batch) *part {
 		}
 		t := s.keys.item(&op, p.announcements[op.Topic])
 		w, size := guardOps+itemWidth(t), sizeOf(t)
-		if err := set.exceeded(w, size); err != nil {
+		if err := s.limits.configured.exceeded(w, size); err != nil {
 			b.Refuse(at, err)
 			continue
 		}

@@ -78,7 +78,7 @@ func (s *Store) fetch(ctx context.Context, q core.GetQuery, revision int64) ([]f
 
 // keysPerTxn returns how many records to read in one transaction.
 func (s *Store) keysPerTxn(q *core.GetQuery) int {
-	_, learned := s.limits.current(&s.settings)
+	learned := s.limits.current()
 	each := 1 // range operations per record
 	if q.Spec {
 		each = 2
@@ -96,7 +96,7 @@ func (s *Store) fetchPart(ctx context.Context, recs []fetched, q core.GetQuery, 
 			keys = append(keys, []byte(s.keys.spec(key)))
 		}
 	}
-	_, made := s.limits.current(&s.settings)
+	made := s.limits.current()
 	made.ops = min(made.ops, len(keys))
 	read := s.readLinearizable
 	if revision != 0 || causalread.Is(ctx) {

@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"math"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -96,8 +97,8 @@ func fold(ops []*pb.RequestOp) []*pb.RequestOp {
 	}
 	g := groupOf(len(ops))
 	lists := make([]*pb.RequestOp, 0, g)
-	for from := 0; from < len(ops); from += g {
-		lists = append(lists, txnOp(&pb.TxnRequest{Success: ops[from:min(from+g, len(ops))]}))
+	for group := range slices.Chunk(ops, g) {
+		lists = append(lists, txnOp(&pb.TxnRequest{Success: group}))
 	}
 	return lists
 }

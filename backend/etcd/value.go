@@ -59,11 +59,11 @@ func encodeEntry(e *core.Entry) []byte {
 func decodeEntry(key string, slot int, v []byte) (core.Entry, error) {
 	u := newDecoder(v)
 	flags := u.Uint()
-	at := u.Int()
+	at := u.Time()
 	if err := u.err(); err != nil {
 		return core.Entry{}, fmt.Errorf("cannot decode entry %d in the history of record %q: %w", slot, key, err)
 	}
-	return core.Entry{Key: key, Slot: slot, Time: table.Time(at), Data: u.bytes(), Incident: flags&flagIncident != 0}, nil
+	return core.Entry{Key: key, Slot: slot, Time: at, Data: u.bytes(), Incident: flags&flagIncident != 0}, nil
 }
 
 // encodeIncident encodes an incident as format and Data. All other fields are part of the etcd key.

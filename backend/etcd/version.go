@@ -31,10 +31,7 @@ func minSafeVersion() version { return version{3, 5, 6} }
 func parseVersion(text string) (v version, err error) {
 	plain, _, _ := strings.Cut(text, "-")
 	parts := strings.Split(plain, ".")
-	for i := range v {
-		if i >= len(parts) {
-			break
-		}
+	for i := range min(len(v), len(parts)) {
 		if v[i], err = strconv.Atoi(parts[i]); err != nil {
 			return version{}, fmt.Errorf("version %q: %w", text, err)
 		}

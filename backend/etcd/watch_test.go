@@ -21,7 +21,7 @@ func TestWatchBeginsAnywhere(t *testing.T) {
 	s := open(t, "etcd://"+f.addr)
 	setTimeout(s, 200*time.Millisecond)
 	ended := make(chan error, 2)
-	go func() { ended <- s.watchOnce(t.Context(), make(chan core.Change, 1)) }()
+	go func() { s.watchOnce(t.Context(), make(chan core.Change, 1)); ended <- nil }()
 	go func() { s.watchSessions(t.Context()); ended <- nil }()
 	for range 2 {
 		_ = waitfor.Value(t, "the store gives up a watch that does not begin", ended)
