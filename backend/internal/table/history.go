@@ -36,10 +36,7 @@ func (r *ring) set(l historyEntry) int64 {
 func (r ring) newest() []historyEntry {
 	lines := slices.Clone(r)
 	slices.SortFunc(lines, func(a, b historyEntry) int {
-		if c := cmp.Compare(b.time, a.time); c != 0 {
-			return c
-		}
-		return cmp.Compare(b.slot, a.slot)
+		return cmp.Or(cmp.Compare(b.time, a.time), cmp.Compare(b.slot, a.slot))
 	})
 	return lines
 }

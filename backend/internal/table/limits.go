@@ -59,7 +59,7 @@ func CheckOp(op *core.Op) error {
 	}
 	switch {
 	case op.Old.Stripe < 0 || op.Old.Stripe > MaxStripe:
-		return invalid("stripe", "the stripe number %d is outside the range 0-%d", op.Old.Stripe, MaxStripe)
+		return errStripe(op.Old.Stripe)
 	case len(op.New.Queue) > maxQueue:
 		return invalid("queue", "%d bytes exceed the limit of %d", len(op.New.Queue), maxQueue)
 	case len(op.New.Spec) > core.MaxSpec:
@@ -81,6 +81,11 @@ func CheckOp(op *core.Op) error {
 
 // MaxStripe is the highest stripe number that the Store contract allows.
 const MaxStripe = 4095
+
+// errStripe returns the error for a stripe number that is out of range.
+func errStripe(n int) error {
+	return invalid("stripe", "the stripe number %d is outside the range 0-%d", n, MaxStripe)
+}
 
 // checkEntry validates a history entry of the record with the given key.
 func checkEntry(key string, e *core.Entry) error {
@@ -167,7 +172,7 @@ func dueTime(us int64) time.Time {
 	if us == never {
 		return time.Time{}
 	}
-	return time.UnixMicro(us).UTC()
+	return Time(us)
 }
 
 // CheckDue validates a due query. It also sorts q.Stripes and removes duplicates.
@@ -175,12 +180,17 @@ func CheckDue(q *core.DueQuery) error {
 	if err := CheckLimit(q.Limit); err != nil {
 		return err
 	}
+	return checkStripes(q)
+}
+
+// checkStripes is like CheckDue, but ignores q.Limit.
+func checkStripes(q *core.DueQuery) error {
 	q.Stripes = slices.Clone(q.Stripes)
 	slices.Sort(q.Stripes)
 	q.Stripes = slices.Compact(q.Stripes)
 	for _, n := range q.Stripes {
 		if n < 0 || n > MaxStripe {
-			return &core.FieldError{Field: "stripe", Problem: fmt.Sprintf("the stripe number %d is outside the range 0-%d", n, MaxStripe)}
+			return errStripe(n)
 		}
 	}
 	return nil

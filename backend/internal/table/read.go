@@ -36,14 +36,11 @@ func (t *Table) get(q core.GetQuery, maxBytes int) ([]core.Record, error) {
 // Due returns the records that are due in the query's time range, sorted by due time and then key.
 // It omits their Spec. The only possible error is [core.ErrInvalid].
 func (t *Table) Due(q core.DueQuery) ([]core.Record, error) {
-	if err := CheckLimit(q.Limit); err != nil {
+	if err := CheckDue(&q); err != nil {
 		return nil, err
 	}
 	s := dueScan{records: t.records, from: Micros(q.From), to: Micros(q.To), after: []byte(q.AfterKey)}
-	for _, stripe := range distinct(q.Stripes) {
-		if stripe < 0 || stripe > MaxStripe {
-			return nil, invalid("stripe", "the stripe number %d is outside the range 0-%d", stripe, MaxStripe)
-		}
+	for _, stripe := range q.Stripes {
 		if p := t.partitions.byKey[partKey{q.Queue, uint16(stripe)}]; p != nil {
 			s.add(p)
 		}
@@ -65,23 +62,16 @@ func (t *Table) Due(q core.DueQuery) ([]core.Record, error) {
 // CountDue implements [core.DueCounter]. It reads only the two leaves at the ends of the range in
 // each partition, and adds up the sizes of the others.
 func (t *Table) CountDue(q core.DueQuery) (int, error) {
+	if err := checkStripes(&q); err != nil {
+		return 0, err
+	}
 	total := 0
-	for _, stripe := range distinct(q.Stripes) {
-		if stripe < 0 || stripe > MaxStripe {
-			return 0, invalid("stripe", "the stripe number %d is outside the range 0-%d", stripe, MaxStripe)
-		}
+	for _, stripe := range q.Stripes {
 		if p := t.partitions.byKey[partKey{q.Queue, uint16(stripe)}]; p != nil {
 			total += p.count(Micros(q.From), Micros(q.To))
 		}
 	}
 	return total, nil
-}
-
-// distinct returns the stripes sorted and without duplicates.
-func distinct(stripes []int) []int {
-	s := slices.Clone(stripes)
-	slices.Sort(s)
-	return slices.Compact(s)
 }
 
 // List returns records in key order. The only possible error is [core.ErrInvalid].

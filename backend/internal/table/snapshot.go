@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/belfry-io/belfry/backend/internal/pack"
 	"github.com/belfry-io/belfry/core"
@@ -27,15 +28,9 @@ var ErrCorrupt = errors.New("corrupt snapshot")
 // Snapshot writes the table's current contents to w. The table must not change until Snapshot
 // returns.
 func (t *Table) Snapshot(w io.Writer) error {
-	_, err := t.Freeze(noLock{}).WriteTo(w)
+	_, err := t.Freeze(new(sync.Mutex)).WriteTo(w)
 	return err
 }
-
-// noLock is a no-op lock for an image of a table that has no concurrent writers.
-type noLock struct{}
-
-func (noLock) Lock()   {}
-func (noLock) Unlock() {}
 
 // Restore builds a table from the snapshot in r, which must contain nothing else. It returns
 // [ErrCorrupt] for invalid input, [core.ErrFormat] if a newer version of belfry wrote the snapshot,
