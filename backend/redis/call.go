@@ -134,7 +134,7 @@ func (s *Store) updateView(ctx context.Context, v *view, failed []failure) bool 
 			s.replaceNode(f.node, server{})
 		}
 	}
-	if s.layout.cluster && s.current() == v && !s.refresh(ctx, v, failed) {
+	if s.layout.cluster && s.current() == v && s.loadTopology(ctx, v, s.refreshCandidates(v, failed)) != nil {
 		return false
 	}
 	return s.current() != v

@@ -25,11 +25,6 @@ type topology struct {
 	servers  map[string]server // identity of the server at each address, where known
 }
 
-// refresh reloads the cluster topology and reports whether it succeeded.
-func (s *Store) refresh(ctx context.Context, v *view, failed []failure) bool {
-	return s.loadTopology(ctx, v, s.refreshCandidates(v, failed)) == nil
-}
-
 // refreshCandidates returns the addresses to query for the topology, best first. The order is:
 // targets of MOVED redirections, nodes that did not fail, configured addresses, and finally nodes
 // that failed.
@@ -47,11 +42,7 @@ func (s *Store) refreshCandidates(v *view, failed []failure) []string {
 			good = append(good, n.addr)
 		}
 	}
-	var order []string
-	for _, addr := range slices.Concat(first, good, s.settings.Cluster, bad) {
-		order = appendNew(order, addr)
-	}
-	return order
+	return appendNew(nil, slices.Concat(first, good, s.settings.Cluster, bad)...)
 }
 
 // loadTopology replaces v with a view built from the first address in addrs that returns a valid
@@ -152,23 +143,22 @@ func newTopology(ranges []slotRange) (*topology, error) {
 		if i < 0 || len(ranges[i].nodes) == 0 {
 			return nil, fmt.Errorf("no node serves slot %d", slot)
 		}
-		for k, addr := range ranges[i].nodes {
-			if k > 0 {
-				c.replicas = appendNew(c.replicas, addr)
-				continue
-			}
-			c.addrs = appendNew(c.addrs, addr)
-			*c.at.tag(tag) = slices.Index(c.addrs, addr)
-		}
+		primary := ranges[i].nodes[0]
+		c.addrs = appendNew(c.addrs, primary)
+		*c.at.tag(tag) = slices.Index(c.addrs, primary)
+		c.replicas = appendNew(c.replicas, ranges[i].nodes[1:]...)
 	}
 	return c, nil
 }
 
-func appendNew(list []string, s string) []string {
-	if slices.Contains(list, s) {
-		return list
+// appendNew appends the addresses that are not in list yet.
+func appendNew(list []string, addrs ...string) []string {
+	for _, addr := range addrs {
+		if !slices.Contains(list, addr) {
+			list = append(list, addr)
+		}
 	}
-	return append(list, s)
+	return list
 }
 
 // identifyNewNodes reads the run_id of each node in c that is not in v. Otherwise the view's name

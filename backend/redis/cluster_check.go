@@ -104,8 +104,7 @@ func (s *Store) replicaFindings(ctx context.Context) []core.Finding {
 // checkReplica reports the problems that a replica would have after being promoted to primary.
 func (s *Store) checkReplica(ctx context.Context, addr string) []core.Finding {
 	var f serverInfo
-	_, err := s.probe(ctx, addr, func(ctx context.Context, c *goredis.Client) error {
-		var err error
+	_, err := s.probe(ctx, addr, func(ctx context.Context, c *goredis.Client) (err error) {
 		f, err = readServerInfo(ctx, c, checkedSettings())
 		return err
 	})
@@ -135,8 +134,7 @@ func (f failedNode) findings() []core.Finding {
 // failedNodes returns the nodes that the node at addr lists as failed.
 func (s *Store) failedNodes(ctx context.Context, addr string) ([]failedNode, error) {
 	var text string
-	_, err := s.probe(ctx, addr, func(ctx context.Context, c *goredis.Client) error {
-		var err error
+	_, err := s.probe(ctx, addr, func(ctx context.Context, c *goredis.Client) (err error) {
 		text, err = c.ClusterNodes(ctx).Result()
 		return err
 	})
@@ -169,8 +167,7 @@ func (s *Store) clockFindings(ctx context.Context) []core.Finding {
 	times := make([]time.Time, len(v.nodes))
 	begin := time.Now()
 	for i, n := range v.nodes {
-		if _, err := s.probe(ctx, n.addr, func(ctx context.Context, c *goredis.Client) error {
-			var err error
+		if _, err := s.probe(ctx, n.addr, func(ctx context.Context, c *goredis.Client) (err error) {
 			asked := time.Now()
 			times[i], err = c.Time(ctx).Result()
 			times[i] = times[i].Add(-asked.Sub(begin))

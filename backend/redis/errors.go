@@ -13,8 +13,8 @@ import (
 // not a reply from the server. When a command fails inside a script, Redis 7 returns the command's
 // error directly, while Redis 6.2 appends it to a script error. Both formats are handled.
 func errorCode(err error) string {
-	var answer goredis.Error
-	if !errors.As(err, &answer) {
+	answer, ok := errors.AsType[goredis.Error](err)
+	if !ok {
 		return ""
 	}
 	text := answer.Error()

@@ -171,8 +171,8 @@ func preScriptErrors() []string {
 // 7 ends such errors with "script: sha, on @user_script:line.", and Redis 6.2 starts them with "ERR
 // Error running script".
 func changedNothing(err error) bool {
-	var answer goredis.Error
-	if !errors.As(err, &answer) {
+	answer, ok := errors.AsType[goredis.Error](err)
+	if !ok {
 		return false
 	}
 	msg := answer.Error()

@@ -3,7 +3,6 @@ package redis
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"strconv"
 	"strings"
@@ -176,8 +175,8 @@ func (s *Store) identify(ctx context.Context, cn *goredis.Conn) (server, map[str
 		}
 		return server{}, nil, &identityError{reason: reason}
 	}
-	major, minor, err := parseVersion(info["redis_version"])
-	if err != nil || major < 6 || major == 6 && minor < 2 {
+	major, minor, ok := parseVersion(info["redis_version"])
+	if !ok || major < 6 || major == 6 && minor < 2 {
 		return server{}, nil, &versionError{version: info["redis_version"]}
 	}
 	return server{runID: info["run_id"], flags: major >= 7}, info, nil
@@ -194,14 +193,10 @@ func parseInfo(text string) map[string]string {
 	return m
 }
 
-func parseVersion(v string) (major, minor int, err error) {
+func parseVersion(v string) (major, minor int, ok bool) {
 	first, rest, _ := strings.Cut(v, ".")
 	second, _, _ := strings.Cut(rest, ".")
-	if major, err = strconv.Atoi(first); err != nil {
-		return 0, 0, fmt.Errorf("version %q: %w", v, err)
-	}
-	if minor, err = strconv.Atoi(second); err != nil {
-		return 0, 0, fmt.Errorf("version %q: %w", v, err)
-	}
-	return major, minor, nil
+	major, majorErr := strconv.Atoi(first)
+	minor, minorErr := strconv.Atoi(second)
+	return major, minor, majorErr == nil && minorErr == nil
 }

@@ -55,12 +55,10 @@ func (s *Store) Watch(ctx context.Context, fn func(core.Change)) error {
 func (s *Store) listen(ctx context.Context, changes chan<- core.Change) {
 	for ctx.Err() == nil {
 		_ = s.hear(ctx, changes) // every error is handled by reconnecting
-		pause := time.NewTimer(feedPause)
 		select {
 		case <-ctx.Done():
-		case <-pause.C:
+		case <-time.After(feedPause):
 		}
-		pause.Stop()
 	}
 }
 
