@@ -127,9 +127,7 @@ func (t *logSizeTracker) recordSnapshot(index uint64, size int64) {
 	defer t.mu.Unlock()
 	t.snapshotIndex, t.snapshotSize, t.bytesSinceSnapshot = index, size, 0
 	for at, n := range t.sizes {
-		if t.first+uint64(at) > index {
-			t.bytesSinceSnapshot += int64(n)
-		}
+		t.add(uint64(at), int64(n))
 	}
 }
 

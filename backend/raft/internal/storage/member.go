@@ -72,7 +72,7 @@ func (m member) checksum() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot encode the member file: %w", err)
 	}
-	return fmt.Sprintf("%08x", crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))), nil
+	return fmt.Sprintf("%08x", crc32.Checksum(b, castagnoli())), nil
 }
 
 var errMemberCorrupt = errors.New("the file is corrupt")

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -88,13 +89,7 @@ func (d *Disk) readSnapshots(dir string) ([]storedSnapshot, error) {
 		}
 	}
 	slices.SortFunc(all, func(a, b storedSnapshot) int {
-		if a.term != b.term || a.index != b.index {
-			if a.term < b.term || (a.term == b.term && a.index < b.index) {
-				return 1
-			}
-			return -1
-		}
-		return strings.Compare(b.name, a.name)
+		return cmp.Or(cmp.Compare(b.term, a.term), cmp.Compare(b.index, a.index), strings.Compare(b.name, a.name))
 	})
 	for i := range all {
 		all[i].meta, all[i].err = d.readSnapshot(filepath.Join(dir, all[i].name))

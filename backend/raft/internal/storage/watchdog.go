@@ -154,6 +154,15 @@ func (w *watchdog) check(slot int, op operation, err error) error {
 	return err
 }
 
+// checkExcept is like check, but does not treat the expected error as a disk error.
+func (w *watchdog) checkExcept(slot int, op operation, err, expected error) error {
+	if errors.Is(err, expected) {
+		w.end(slot)
+		return err
+	}
+	return w.check(slot, op, err)
+}
+
 // isClosedError reports whether err was caused by closing the store, and not by a disk failure.
 func isClosedError(err error) bool {
 	return errors.Is(err, os.ErrClosed) || errors.Is(err, bolterrors.ErrDatabaseNotOpen) || errors.Is(err, bolterrors.ErrTxClosed) ||

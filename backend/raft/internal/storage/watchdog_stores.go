@@ -40,12 +40,7 @@ func (s *watchedLogStore) LastIndex() (uint64, error) {
 
 func (s *watchedLogStore) GetLog(index uint64, log *hraft.Log) error {
 	slot := s.watchdog.begin(opReadLog)
-	err := s.LogStore.GetLog(index, log)
-	if errors.Is(err, hraft.ErrLogNotFound) {
-		s.watchdog.end(slot)
-		return err
-	}
-	return s.watchdog.check(slot, opReadLog, err)
+	return s.watchdog.checkExcept(slot, opReadLog, s.LogStore.GetLog(index, log), hraft.ErrLogNotFound)
 }
 
 func (s *watchedLogStore) StoreLog(log *hraft.Log) error { return s.StoreLogs([]*hraft.Log{log}) }
@@ -79,21 +74,13 @@ func (s *watchedStableStore) SetUint64(key []byte, val uint64) error {
 func (s *watchedStableStore) Get(key []byte) ([]byte, error) {
 	slot := s.watchdog.begin(opReadVote)
 	val, err := s.StableStore.Get(key)
-	return val, s.read(slot, err)
+	return val, s.watchdog.checkExcept(slot, opReadVote, err, errKeyNotFound)
 }
 
 func (s *watchedStableStore) GetUint64(key []byte) (uint64, error) {
 	slot := s.watchdog.begin(opReadVote)
 	val, err := s.StableStore.GetUint64(key)
-	return val, s.read(slot, err)
-}
-
-func (s *watchedStableStore) read(slot int, err error) error {
-	if errors.Is(err, errKeyNotFound) {
-		s.watchdog.end(slot)
-		return err
-	}
-	return s.watchdog.check(slot, opReadVote, err)
+	return val, s.watchdog.checkExcept(slot, opReadVote, err, errKeyNotFound)
 }
 
 type watchedSnapshotStore struct {
@@ -115,11 +102,8 @@ func (s *watchedSnapshotStore) List() ([]*hraft.SnapshotMeta, error) {
 func (s *watchedSnapshotStore) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	slot := s.watchdog.begin(opOpenSnapshot)
 	meta, r, err := s.SnapshotStore.Open(id)
-	if errors.Is(err, fs.ErrNotExist) { // a newer snapshot has replaced it
-		s.watchdog.end(slot)
-		return nil, nil, err
-	}
-	if err := s.watchdog.check(slot, opOpenSnapshot, err); err != nil {
+	// The snapshot does not exist if a newer one has replaced it.
+	if err := s.watchdog.checkExcept(slot, opOpenSnapshot, err, fs.ErrNotExist); err != nil {
 		return nil, nil, err
 	}
 	return meta, &watchedReader{r, s.watchdog}, nil

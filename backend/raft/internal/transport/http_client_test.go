@@ -132,9 +132,11 @@ func watchLines(t *testing.T, c *Client, addr string) {
 func TestClientErrorResponses(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/not-leader", func(w http.ResponseWriter, _ *http.Request) {
-		WriteError(w, &ResponseError{Code: "not-leader", Leader: "b:1", Message: "b leads"})
+		WriteError(w, &ResponseError{Status: http.StatusMisdirectedRequest, Code: "not-leader", Leader: "b:1", Message: "b leads"})
 	})
-	mux.HandleFunc("/bad", func(w http.ResponseWriter, _ *http.Request) { WriteError(w, &ResponseError{Code: "invalid"}) })
+	mux.HandleFunc("/bad", func(w http.ResponseWriter, _ *http.Request) {
+		WriteError(w, &ResponseError{Status: http.StatusBadRequest, Code: "invalid"})
+	})
 	mux.HandleFunc("/busy", func(w http.ResponseWriter, _ *http.Request) {
 		WriteError(w, &ResponseError{Status: http.StatusServiceUnavailable, Code: "closed", Message: "it stops"})
 	})

@@ -8,20 +8,11 @@ import (
 	"strconv"
 )
 
-// WriteError writes an error response. If e.Status is 0, the status is 421 for "not-leader" and 400
-// otherwise.
+// WriteError writes an error response with the status e.Status.
 func WriteError(w http.ResponseWriter, e *ResponseError) {
-	status := e.Status
-	switch {
-	case status != 0:
-	case e.Code == "not-leader":
-		status = http.StatusMisdirectedRequest
-	default:
-		status = http.StatusBadRequest
-	}
 	b, _ := json.Marshal(e) //nolint:errchkjson // strings always marshal
 	w.Header().Set("Content-Type", contentTypeJSON)
-	w.WriteHeader(status)
+	w.WriteHeader(e.Status)
 	_, _ = w.Write(b) // an error means that the client is gone
 }
 

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -13,10 +14,7 @@ import (
 
 // fileSecurity returns a Security that uses the certificate files in s.
 func fileSecurity(s *SecurityConfig) (Security, error) {
-	f := &tlsFiles{ca: s.TLSCA, cert: s.TLSCert, key: s.TLSKey, log: s.Logger}
-	if f.log == nil {
-		f.log = slog.Default()
-	}
+	f := &tlsFiles{ca: s.TLSCA, cert: s.TLSCert, key: s.TLSKey, log: cmp.Or(s.Logger, slog.Default())}
 	if _, err := f.loadCAs(); err != nil {
 		return Security{}, err
 	}
