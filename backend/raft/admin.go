@@ -14,7 +14,6 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
-	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
@@ -72,8 +71,8 @@ func postToLeader[Q, A any](ctx context.Context, s *Store, op, path string, q Q,
 // unwrapResponseError converts a "refused" or "invalid" response to the matching core error. It
 // returns other errors unchanged.
 func unwrapResponseError(err error) error {
-	var respErr *transport.ResponseError
-	if !errors.As(err, &respErr) {
+	respErr, ok := errors.AsType[*transport.ResponseError](err)
+	if !ok {
 		return err
 	}
 	switch respErr.Code {
@@ -95,18 +94,18 @@ func (s *Store) Status(ctx context.Context) (Status, error) {
 	defer done()
 	var errs []error
 	tried := map[string]bool{}
-	for hosts := s.impl.candidates(); len(hosts) > 0; hosts = hosts[1:] {
-		if tried[hosts[0]] {
+	for _, host := range s.impl.candidates() {
+		if tried[host] {
 			continue
 		}
-		tried[hosts[0]] = true
-		got, err := s.statusOf(ctx, hosts[0])
+		tried[host] = true
+		got, err := fetchStatus(ctx, s.impl.httpClient(), host)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", hosts[0], err))
+			errs = append(errs, fmt.Errorf("%s: %w", host, err))
 			continue
 		}
 		if leader := got.leaderAddr(); leader != "" && leader != got.Addr {
-			if best, err := s.statusOf(ctx, leader); err == nil {
+			if best, err := fetchStatus(ctx, s.impl.httpClient(), leader); err == nil {
 				return best, nil
 			}
 		}
@@ -115,11 +114,12 @@ func (s *Store) Status(ctx context.Context) (Status, error) {
 	return Status{}, fmt.Errorf("status: no member is reachable: %w", errors.Join(errs...))
 }
 
-func (s *Store) statusOf(ctx context.Context, addr string) (Status, error) {
+// fetchStatus requests the status of the member at addr.
+func fetchStatus(ctx context.Context, c *transport.Client, addr string) (Status, error) {
 	var got Status
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	err := s.impl.httpClient().GetJSON(ctx, addr, pathStatus, &got)
+	err := c.GetJSON(ctx, addr, pathStatus, &got)
 	return got, err
 }
 
@@ -198,8 +198,7 @@ func role(s hraft.RaftState) string {
 
 // member returns this node's view of the member s.
 func (n *node) member(s hraft.Server, l *leadership) Member {
-	_, addr := membership.SplitAddr(s.Address)
-	m := Member{ID: string(s.ID), Addr: addr, Voter: s.Suffrage == hraft.Voter, Leader: string(s.ID) == l.id}
+	m := Member{ID: string(s.ID), Addr: addrOf(s), Voter: s.Suffrage == hraft.Voter, Leader: string(s.ID) == l.id}
 	switch {
 	case s.ID == n.id():
 		m.Applied = n.raft.AppliedIndex()

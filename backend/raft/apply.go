@@ -79,17 +79,15 @@ func (s *Store) send(ctx context.Context, ops []core.Op) (core.Applied, error) {
 	var all core.Applied
 	for first := true; first || len(ops) > 0; first = false {
 		n := opsPerEntry(ops)
-		a, err := s.write(ctx, func(known codec.Position) []byte { return codec.CompressBatch(known, ops[:n]) }, s.impl.apply)
+		a, err := s.write(ctx, ops[:n])
 		switch {
-		case errors.Is(err, core.ErrUncertain) && n > 0:
-			a = &codec.ApplyResult{Results: failAll(n, err)}
-		case err != nil && first:
-			return core.Applied{}, err
-		case err != nil:
-			a = &codec.ApplyResult{Results: failAll(n, err)}
-		default:
+		case err == nil:
 			all.Now, all.Epoch, all.Server = table.Time(a.Now), a.Position.Epoch, a.Server
 			all.Overfull = a.Overfull
+		case first && (n == 0 || !errors.Is(err, core.ErrUncertain)):
+			return core.Applied{}, err
+		default:
+			a = &codec.ApplyResult{Results: failAll(n, err)}
 		}
 		if first {
 			all.Results = a.Results
@@ -121,12 +119,12 @@ func failAll(n int, err error) []core.Result {
 	return results
 }
 
-// write sends one log entry to the leader and records the epoch and index from the result.
-func (s *Store) write(ctx context.Context, body func(known codec.Position) []byte, send func(context.Context, []byte) (*codec.ApplyResult, error)) (*codec.ApplyResult, error) {
+// write sends ops to the leader as one log entry, and records the epoch and index from the result.
+func (s *Store) write(ctx context.Context, ops []core.Op) (*codec.ApplyResult, error) {
 	s.mu.Lock()
 	known := s.known
 	s.mu.Unlock()
-	a, err := send(ctx, body(known))
+	a, err := s.impl.write(ctx, codec.KindBatch, codec.CompressBatch(known, ops))
 	if err != nil {
 		return nil, err
 	}
@@ -164,17 +162,12 @@ func (s *Store) recordResult(known codec.Position, a *codec.ApplyResult) error {
 // new epoch is adopted.
 const invalidatedIndex = 1<<63 - 1
 
-// apply implements storeBackend. It proposes the batch locally or forwards it to the leader. It
-// retries until the outcome is definite or uncertain, or until ctx or the [quorumWait] ends.
-func (n *node) apply(ctx context.Context, body []byte) (*codec.ApplyResult, error) {
-	return n.write(ctx, codec.KindBatch, pathApply, body)
-}
-
-// write proposes an entry of kind k if this member is the leader. Otherwise it forwards the entry
-// to path on the leader.
-func (n *node) write(ctx context.Context, k codec.Kind, path string, body []byte) (a *codec.ApplyResult, err error) {
+// write implements storeBackend. It proposes an entry of kind k locally or forwards it to the
+// leader. It retries until the outcome is definite or uncertain, or until ctx or the [quorumWait]
+// ends.
+func (n *node) write(ctx context.Context, k codec.Kind, body []byte) (a *codec.ApplyResult, err error) {
 	err = n.untilSent(ctx, func(l *leadership) (err error) {
-		a, err = n.writeOnce(ctx, l, k, path, body)
+		a, err = n.writeOnce(ctx, l, k, body)
 		return err
 	})
 	return a, err
@@ -216,7 +209,7 @@ func (n *node) awaitLeader(ctx context.Context, l *leadership) error {
 
 // writeOnce makes one attempt to write through the leader l. If the error is ErrNotSent, the write
 // certainly had no effect.
-func (n *node) writeOnce(ctx context.Context, l *leadership, k codec.Kind, path string, body []byte) (*codec.ApplyResult, error) {
+func (n *node) writeOnce(ctx context.Context, l *leadership, k codec.Kind, body []byte) (*codec.ApplyResult, error) {
 	switch {
 	case l.self && l.ready:
 		return n.proposeWithinQuota(ctx, k, body)
@@ -225,16 +218,17 @@ func (n *node) writeOnce(ctx context.Context, l *leadership, k codec.Kind, path 
 	case l.addr == "":
 		return nil, fmt.Errorf("%w: no leader is known; check that a majority of the voters is running and reachable", transport.ErrNotSent)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := l.untilChanged(ctx) // a deposed leader may never respond
 	defer cancel()
-	go func() { // cancel on a leader change, because a deposed leader may never respond
-		select {
-		case <-l.changed:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	return forward(ctx, n.client, l.addr, path, body)
+	return forward(ctx, n.client, l.addr, writePath(k), body)
+}
+
+// writePath returns the path at which the leader accepts a KindBatch or KindAdopt entry.
+func writePath(k codec.Kind) string {
+	if k == codec.KindAdopt {
+		return pathAdopt
+	}
+	return pathApply
 }
 
 // forward sends a write to the leader at addr.

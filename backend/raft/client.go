@@ -58,7 +58,7 @@ func newRemoteClient(ctx context.Context, s Settings) (*remoteClient, error) {
 		if ctxtime.Sleep(ctx, retryInterval) && !errors.Is(err, core.ErrRefused) {
 			continue
 		}
-		r.close()
+		r.client.Close()
 		if errors.Is(last, errNoLocalPod) {
 			return nil, last
 		}
@@ -75,10 +75,7 @@ func (r *remoteClient) discover(ctx context.Context) error {
 	var errs []error
 	listening := false // some host is listening, even if its request failed
 	for _, host := range r.candidates() {
-		var s Status
-		call, cancel := context.WithTimeout(ctx, statusTimeout)
-		err := r.client.GetJSON(call, host, pathStatus, &s)
-		cancel()
+		s, err := fetchStatus(ctx, r.client, host)
 		switch {
 		case err != nil:
 			r.deprioritize(host)
@@ -108,14 +105,11 @@ func (r *remoteClient) updateMembers(host string, s Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.cluster = s.Cluster
-	r.reader, r.leader = host, ""
+	r.reader, r.leader = host, s.leaderAddr()
 	r.hosts = slices.DeleteFunc(r.hosts, func(h string) bool { // drop members that were removed or changed their address
 		return !slices.Contains(r.settings.Hosts, h) && !slices.ContainsFunc(s.Members, func(m Member) bool { return m.Addr == h })
 	})
 	for _, m := range s.Members {
-		if m.Leader {
-			r.leader = m.Addr
-		}
 		if !slices.Contains(r.hosts, m.Addr) {
 			r.hosts = append(r.hosts, m.Addr)
 		}
@@ -163,22 +157,14 @@ func (r *remoteClient) leaderAddr() string {
 	return r.leader
 }
 
-func (r *remoteClient) apply(ctx context.Context, body []byte) (*codec.ApplyResult, error) {
-	return r.write(ctx, pathApply, body)
-}
-
-func (r *remoteClient) adopt(ctx context.Context, body []byte) (*codec.ApplyResult, error) {
-	return r.write(ctx, pathAdopt, body)
-}
-
 // write sends a write to the current leader. It retries until the outcome is definite or uncertain,
 // or until ctx or the [quorumWait] ends.
-func (r *remoteClient) write(ctx context.Context, path string, body []byte) (*codec.ApplyResult, error) {
+func (r *remoteClient) write(ctx context.Context, k codec.Kind, body []byte) (*codec.ApplyResult, error) {
 	var a *codec.ApplyResult
 	err := r.callLeader(ctx, func(ctx context.Context, addr string) (err error) {
 		ctx, cancel := context.WithTimeout(ctx, r.settings.Timeout) // only a timeout detects a frozen leader
 		defer cancel()
-		a, err = forward(ctx, r.client, addr, path, body)
+		a, err = forward(ctx, r.client, addr, writePath(k), body)
 		return err
 	})
 	return a, err
@@ -200,7 +186,7 @@ func (r *remoteClient) callLeader(ctx context.Context, call func(ctx context.Con
 			r.setLeader(addr, "")
 			r.deprioritize(addr)
 		}
-		if err == nil || !errors.Is(err, transport.ErrNotSent) {
+		if !errors.Is(err, transport.ErrNotSent) {
 			return err
 		}
 		if respErr != nil && respErr.Leader != "" && respErr.Leader != addr && hops < maxHops {
@@ -238,8 +224,7 @@ func readRemote[Q, R any](ctx context.Context, r *remoteClient, path string, see
 			if err == nil {
 				return decode(data)
 			}
-			var respErr *transport.ResponseError
-			if errors.As(err, &respErr) && respErr.Code == codeInvalid {
+			if respErr, ok := errors.AsType[*transport.ResponseError](err); ok && respErr.Code == codeInvalid {
 				return none, fmt.Errorf("%w: %s", core.ErrInvalid, respErr.Message)
 			}
 			if ctx.Err() != nil {
@@ -359,4 +344,7 @@ func (r *remoteClient) clusterID() string {
 	return r.cluster
 }
 
-func (r *remoteClient) close() { r.client.Close() }
+func (r *remoteClient) close() error {
+	r.client.Close()
+	return nil
+}

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
-
-	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 )
 
 // maxSkew is the clock skew above which a member's clock is reported and is not used as the store
@@ -61,10 +59,9 @@ func (n *node) peerClockSkews(ctx context.Context) []time.Duration {
 			continue
 		}
 		wg.Go(func() {
-			_, addr := membership.SplitAddr(s.Address)
 			var p ping
 			begin := n.wallNow()
-			if err := n.client.GetJSON(ctx, addr, pathPing, &p); err != nil || p.ID != string(s.ID) {
+			if err := n.client.GetJSON(ctx, addrOf(s), pathPing, &p); err != nil || p.ID != string(s.ID) {
 				return
 			}
 			mu.Lock()

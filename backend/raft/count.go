@@ -3,8 +3,8 @@ package raft
 import (
 	"context"
 
+	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
-	"github.com/belfry-io/belfry/backend/raft/internal/fsm"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -16,7 +16,7 @@ func (s *Store) CountDue(ctx context.Context, q core.DueQuery) (int, error) {
 }
 
 func (n *node) count(ctx context.Context, seen uint64, q core.DueQuery) (int, error) {
-	return readLocal(ctx, n, seen, q, (*fsm.FSM).CountDue)
+	return readLocal(ctx, n, seen, q, (*table.Table).CountDue)
 }
 
 func (r *remoteClient) count(ctx context.Context, seen uint64, q core.DueQuery) (int, error) {

@@ -140,7 +140,7 @@ func (s *Store) memberStatuses(ctx context.Context, members []Member) ([]Status,
 	var wg sync.WaitGroup
 	for i := range members {
 		if m := &members[i]; m.Silent == 0 {
-			wg.Go(func() { statuses[i], errs[i] = s.statusOf(ctx, m.Addr) })
+			wg.Go(func() { statuses[i], errs[i] = fetchStatus(ctx, s.impl.httpClient(), m.Addr) })
 		}
 	}
 	wg.Wait()

@@ -412,7 +412,7 @@ func TestAdoptionByAnotherClient(t *testing.T) {
 		}
 		stranger := &Store{impl: client.impl, known: codec.Position{Epoch: "of a third one", Index: 1}}
 		for range 2 {
-			if _, err := stranger.write(ctx, func(known codec.Position) []byte { return codec.CompressBatch(known, nil) }, stranger.impl.apply); !errors.Is(err, core.ErrEpoch) {
+			if _, err := stranger.write(ctx, nil); !errors.Is(err, core.ErrEpoch) {
 				t.Errorf("client that was not refused before the adoption: %v", err)
 			}
 		}

@@ -111,8 +111,7 @@ func (n *node) knownHosts() []string {
 	}
 	hosts = append(hosts, n.settings.Hosts...)
 	for _, s := range n.servers() {
-		_, addr := membership.SplitAddr(s.Address)
-		hosts = append(hosts, addr)
+		hosts = append(hosts, addrOf(s))
 	}
 	return hosts
 }
@@ -140,11 +139,10 @@ func (n *node) handleJoin(ctx context.Context, q joinRequest) (emptyResponse, er
 	isNew := !n.hasMember(q.ID)
 	var present *hraft.Server
 	for _, s := range n.servers() {
-		_, addr := membership.SplitAddr(s.Address)
 		switch {
 		case string(s.ID) == q.ID:
 			present = &s
-		case addr == q.Addr && isNew:
+		case addrOf(s) == q.Addr && isNew:
 			n.log.Info("removing a member because a new member has its address", slog.String("removed", string(s.ID)), slog.String("by", q.ID))
 			if err := n.removeServer(ctx, s.ID); err != nil {
 				return emptyResponse{}, err
@@ -187,7 +185,7 @@ func (n *node) verifyJoiner(ctx context.Context, q joinRequest) error {
 		return fmt.Errorf("%w: member %s cannot join because its address %s is in use by member %s; set a different \"advertise=\" address for each member", core.ErrRefused, q.ID, q.Addr, joiner.ID)
 	}
 	for _, s := range n.servers() {
-		_, addr := membership.SplitAddr(s.Address)
+		addr := addrOf(s)
 		if string(s.ID) != q.ID || addr == q.Addr {
 			continue
 		}

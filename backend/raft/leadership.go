@@ -24,6 +24,19 @@ type leadership struct {
 	changed  chan struct{} // closed when this value is replaced
 }
 
+// untilChanged returns a copy of ctx that is canceled when l is replaced.
+func (l *leadership) untilChanged(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-l.changed:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
 // watchLeadership starts a goroutine that keeps n.leadership current and runs the leader loop while
 // this member is the leader.
 func (n *node) watchLeadership() {

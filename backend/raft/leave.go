@@ -77,14 +77,8 @@ func canSucceed(p membership.Peer) bool { return !p.Self && p.Voter && !p.Leavin
 
 // otherServers returns servers without this member, and reports whether this member was among them.
 func (n *node) otherServers(servers []hraft.Server) (others []hraft.Server, member bool) {
-	for _, s := range servers {
-		if s.ID == n.id() {
-			member = true
-			continue
-		}
-		others = append(others, s)
-	}
-	return others, member
+	others = slices.DeleteFunc(slices.Clone(servers), func(s hraft.Server) bool { return s.ID == n.id() })
+	return others, len(others) < len(servers)
 }
 
 func anyVoter(servers []hraft.Server) bool {
@@ -139,8 +133,7 @@ func (n *node) handleRemove(ctx context.Context, q removeRequest) (emptyResponse
 		if string(s.ID) != q.ID {
 			continue
 		}
-		_, addr := membership.SplitAddr(s.Address)
-		n.log.Info("member removed", slog.String("removed", q.ID), slog.String("at", addr))
+		n.log.Info("member removed", slog.String("removed", q.ID), slog.String("at", addrOf(s)))
 		return emptyResponse{}, n.removeServer(ctx, s.ID)
 	}
 	return emptyResponse{}, nil // already removed; this is a repeated request

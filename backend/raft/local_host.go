@@ -85,10 +85,8 @@ func (p localHost) resolvesToSelf(addr string) bool {
 func (s *Settings) localHosts(local localHost, port string) []string {
 	at := func(test func(addr string) bool) (own []string) {
 		for _, host := range s.Hosts {
-			if strings.HasSuffix(host, ":"+port) || port == "" {
-				if test(host) {
-					own = append(own, host)
-				}
+			if (port == "" || strings.HasSuffix(host, ":"+port)) && test(host) {
+				own = append(own, host)
 			}
 		}
 		return own

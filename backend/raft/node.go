@@ -266,15 +266,8 @@ func (n *node) checkCaughtUp(ctx context.Context) error {
 	if !p.Leads || p.Latest == 0 {
 		return errors.New("the leader is not ready yet")
 	}
-	ctx, cancel = context.WithCancel(ctx)
+	ctx, cancel = l.untilChanged(ctx) // the new leader's log may never reach that index
 	defer cancel()
-	go func() {
-		select {
-		case <-l.changed: // the new leader's log may never reach that index
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
 	if err := n.fsm.WaitApplied(ctx, p.Latest); err != nil {
 		return err
 	}
@@ -331,6 +324,12 @@ func (n *node) servers() []hraft.Server {
 		return nil
 	}
 	return f.Configuration().Servers
+}
+
+// addrOf returns the "host:port" of a member in the configuration.
+func addrOf(s hraft.Server) string {
+	_, addr := membership.SplitAddr(s.Address)
+	return addr
 }
 
 // staleAfter is how long a member may go without contact before the loss of contact is acted on or

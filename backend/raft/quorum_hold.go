@@ -9,8 +9,8 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/backend/raft/internal/fsm"
-	"github.com/belfry-io/belfry/backend/raft/internal/membership"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
@@ -151,9 +151,8 @@ func (n *node) pollMembers(members []hraft.Server) voterPoll {
 	var requests sync.WaitGroup
 	for _, s := range others {
 		requests.Go(func() {
-			_, addr := membership.SplitAddr(s.Address)
 			var p ping
-			err := n.client.GetJSON(ctx, addr, pathPing, &p)
+			err := n.client.GetJSON(ctx, addrOf(s), pathPing, &p)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -183,9 +182,9 @@ func (localRecords) Apply(context.Context, []core.Op) (core.Applied, error) {
 }
 
 func (l localRecords) Get(_ context.Context, q core.GetQuery) ([]core.Record, error) {
-	return l.fsm.Get(q)
+	return l.fsm.Query(q, (*table.Table).Get)
 }
 
 func (l localRecords) List(_ context.Context, q core.ListQuery) ([]core.Record, error) {
-	return l.fsm.List(q)
+	return l.fsm.Query(q, (*table.Table).List)
 }

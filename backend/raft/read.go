@@ -6,8 +6,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-io/belfry/backend/internal/remote"
-	"github.com/belfry-io/belfry/backend/raft/internal/codec"
-	"github.com/belfry-io/belfry/backend/raft/internal/fsm"
+	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -91,12 +90,12 @@ func (n *node) waitReadable(ctx context.Context, seen uint64) error {
 }
 
 // readLocal runs a query on this member's local state.
-func readLocal[Q, R any](ctx context.Context, n *node, seen uint64, q Q, query func(*fsm.FSM, Q) (R, error)) (R, error) {
+func readLocal[Q, R any](ctx context.Context, n *node, seen uint64, q Q, query func(*table.Table, Q) (R, error)) (R, error) {
 	if err := n.waitReadable(ctx, seen); err != nil {
 		var none R
 		return none, err
 	}
-	return query(n.fsm, q)
+	return n.fsm.Query(q, query)
 }
 
 // get reads one page at a time, so that a large result does not block writes while it is copied.
@@ -105,27 +104,23 @@ func (n *node) get(ctx context.Context, seen uint64, q core.GetQuery) ([]core.Re
 }
 
 func (n *node) getPage(ctx context.Context, seen uint64, q core.GetQuery) ([]core.Record, error) {
-	return readLocal(ctx, n, seen, q, (*fsm.FSM).GetPage)
+	return readLocal(ctx, n, seen, q, (*table.Table).GetPage)
 }
 
 func (n *node) due(ctx context.Context, seen uint64, q core.DueQuery) ([]core.Record, error) {
-	return readLocal(ctx, n, seen, q, (*fsm.FSM).Due)
+	return readLocal(ctx, n, seen, q, (*table.Table).Due)
 }
 
 func (n *node) list(ctx context.Context, seen uint64, q core.ListQuery) ([]core.Record, error) {
-	return readLocal(ctx, n, seen, q, (*fsm.FSM).List)
+	return readLocal(ctx, n, seen, q, (*table.Table).List)
 }
 
 func (n *node) history(ctx context.Context, seen uint64, q core.LogQuery) ([]core.Entry, error) {
-	return readLocal(ctx, n, seen, q, (*fsm.FSM).Log)
+	return readLocal(ctx, n, seen, q, (*table.Table).Log)
 }
 
 func (n *node) watch(ctx context.Context, fn func(core.Change)) error {
 	return n.fsm.Watch(ctx, fn)
-}
-
-func (n *node) adopt(ctx context.Context, body []byte) (*codec.ApplyResult, error) {
-	return n.write(ctx, codec.KindAdopt, pathAdopt, body)
 }
 
 func (n *node) clusterID() string {

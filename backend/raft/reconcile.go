@@ -164,10 +164,9 @@ func (n *node) pingAll(ctx context.Context) {
 			continue
 		}
 		wg.Go(func() {
-			_, addr := membership.SplitAddr(s.Address)
 			var p ping
 			begin := time.Now()
-			err := n.client.GetJSON(ctx, addr, pathPing, &p)
+			err := n.client.GetJSON(ctx, addrOf(s), pathPing, &p)
 			n.recordPing(s, p, err == nil && p.ID == string(s.ID), begin)
 		})
 	}
@@ -180,7 +179,7 @@ func (n *node) recordPing(s hraft.Server, p ping, ok bool, begin time.Time) { //
 	n.peers.mu.Lock()
 	defer n.peers.mu.Unlock()
 	entry, now := n.peers.get(string(s.ID)), time.Now()
-	_, addr := membership.SplitAddr(s.Address)
+	addr := addrOf(s)
 	if !ok {
 		entry.reachable, entry.replication = false, stallDetector{}
 		if silent := now.Sub(entry.lastContact); silent > staleAfter && !entry.warned && !n.stopping.Load() {
@@ -256,8 +255,7 @@ func (n *node) peerStates() []membership.Peer {
 	defer n.peers.mu.Unlock()
 	states := make([]membership.Peer, 0, len(servers))
 	for _, s := range servers {
-		_, addr := membership.SplitAddr(s.Address)
-		state := membership.Peer{ID: string(s.ID), Addr: addr, Voter: s.Suffrage == hraft.Voter, Self: s.ID == n.id()}
+		state := membership.Peer{ID: string(s.ID), Addr: addrOf(s), Voter: s.Suffrage == hraft.Voter, Self: s.ID == n.id()}
 		if state.Self {
 			state.Leaving, state.NonVoter, state.Stable = n.leaving.Load(), n.settings.NonVoter, time.Hour
 		} else {

@@ -40,8 +40,7 @@ type Store struct {
 // A storeBackend executes a Store's requests. It is a node for a member, and a remoteClient for a
 // client.
 type storeBackend interface { //nolint:interfacebloat // mirrors the methods of core.Store
-	apply(ctx context.Context, body []byte) (*codec.ApplyResult, error)
-	adopt(ctx context.Context, body []byte) (*codec.ApplyResult, error)
+	write(ctx context.Context, k codec.Kind, body []byte) (*codec.ApplyResult, error)
 	get(ctx context.Context, seen uint64, q core.GetQuery) ([]core.Record, error)
 	due(ctx context.Context, seen uint64, q core.DueQuery) ([]core.Record, error)
 	count(ctx context.Context, seen uint64, q core.DueQuery) (int, error)
@@ -49,6 +48,7 @@ type storeBackend interface { //nolint:interfacebloat // mirrors the methods of 
 	history(ctx context.Context, seen uint64, q core.LogQuery) ([]core.Entry, error)
 	watch(ctx context.Context, fn func(core.Change)) error
 	clusterID() string
+	close() error
 	adminClient
 }
 
@@ -146,13 +146,7 @@ func (s *Store) Close() error {
 	if s.refCount.Add(-1) > 0 {
 		return nil
 	}
-	var err error
-	if s.node != nil {
-		err = s.node.close()
-	} else if r, ok := s.impl.(*remoteClient); ok {
-		r.close()
-	}
-	if err != nil {
+	if err := s.impl.close(); err != nil {
 		return fmt.Errorf("close raft: %w", err)
 	}
 	return nil
@@ -217,12 +211,8 @@ func (s *Store) Adopt(ctx context.Context) (string, error) {
 	s.mu.Lock()
 	known := s.known
 	s.mu.Unlock()
-	var replaced []string
-	if known.Epoch != "" {
-		replaced = []string{known.Epoch}
-	}
-	a, err := s.impl.adopt(ctx, codec.AppendAdopt(nil, table.NewEpoch(), replaced))
-	if err == nil && a.Err != nil {
+	a, err := s.impl.write(ctx, codec.KindAdopt, codec.AppendAdopt(nil, table.NewEpoch(), []string{known.Epoch}))
+	if err == nil {
 		err = a.Err
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/backend/internal/pack"
+	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -244,7 +245,7 @@ func (dec *Decoder) op(op *core.Op, keys string, prev *deltaState) string {
 	}
 	op.New.Queue = prev.queue
 	if flags&opDue != 0 {
-		op.New.Due = FromMicros(prev.nextDue(dec.Int()))
+		op.New.Due = table.Time(prev.nextDue(dec.Int()))
 	}
 	if flags&opSpec != 0 {
 		op.New.Spec = dec.Bytes()

@@ -53,9 +53,6 @@ func (dec *Decoder) Finish() error {
 	return nil
 }
 
-// FromMicros converts Unix microseconds to a time in UTC.
-func FromMicros(us int64) time.Time { return time.UnixMicro(us).UTC() }
-
 // ID reads a cluster ID or an epoch ID.
 func (dec *Decoder) ID() string {
 	b := dec.Bytes()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/backend/internal/pack"
+	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
 )
 
@@ -144,7 +145,7 @@ func (dec *Decoder) record(prev *deltaState) core.Record {
 	}
 	r.Queue = prev.queue
 	if flags&recDue != 0 {
-		r.Due = FromMicros(prev.nextDue(dec.Int()))
+		r.Due = table.Time(prev.nextDue(dec.Int()))
 	}
 	if flags&recSpec != 0 {
 		r.Spec = dec.Bytes()

@@ -148,7 +148,7 @@ func (m *FSM) applyOps(index uint64, clock int64, body []byte) (*codec.ApplyResu
 	}
 	a := &codec.ApplyResult{}
 	if a.Follow, a.Err = m.meta.checkEpoch(known, index); a.Err == nil {
-		a.Results, a.Err = m.table.Apply(ops, codec.FromMicros(m.meta.now))
+		a.Results, a.Err = m.table.Apply(ops, table.Time(m.meta.now))
 	}
 	if a.Err == nil {
 		for i := range ops {
@@ -238,39 +238,9 @@ func (m *FSM) SpecLen(key string) int {
 	return m.table.SpecLen(key)
 }
 
-// Get returns the records with the given keys from the local table.
-func (m *FSM) Get(q core.GetQuery) ([]core.Record, error) {
-	return queryTable(m, q, (*table.Table).Get)
-}
-
-// GetPage is like Get, but it returns only the leading records that fill one page.
-func (m *FSM) GetPage(q core.GetQuery) ([]core.Record, error) {
-	return queryTable(m, q, (*table.Table).GetPage)
-}
-
-// Due returns a page of the due index from the local table.
-func (m *FSM) Due(q core.DueQuery) ([]core.Record, error) {
-	return queryTable(m, q, (*table.Table).Due)
-}
-
-// CountDue counts entries of the due index in the local table.
-func (m *FSM) CountDue(q core.DueQuery) (int, error) {
-	return queryTable(m, q, (*table.Table).CountDue)
-}
-
-// List returns a page of records from the local table.
-func (m *FSM) List(q core.ListQuery) ([]core.Record, error) {
-	return queryTable(m, q, (*table.Table).List)
-}
-
-// Log returns a page of history entries from the local table.
-func (m *FSM) Log(q core.LogQuery) ([]core.Entry, error) {
-	return queryTable(m, q, (*table.Table).Log)
-}
-
-// queryTable runs a query under the read lock. It returns [core.ErrInvalid] for an invalid query,
-// or the halt error if the FSM has halted.
-func queryTable[Q, R any](m *FSM, q Q, query func(*table.Table, Q) (R, error)) (R, error) {
+// Query runs a read-only method of the local table under the read lock. It returns
+// [core.ErrInvalid] for an invalid query, or the halt error if the FSM has halted.
+func (m *FSM) Query[Q, R any](q Q, query func(*table.Table, Q) (R, error)) (R, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.haltErr != nil {

@@ -16,6 +16,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"github.com/belfry-io/belfry/backend/internal/pack"
+	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
@@ -102,15 +103,15 @@ func TestApplyBatchResult(t *testing.T) {
 		Server:   "c",
 	}
 	assertEqual(t, a, want)
-	recs, err := f.Get(core.GetQuery{Keys: []string{"a", "b"}})
+	recs, err := f.Query(core.GetQuery{Keys: []string{"a", "b"}}, (*table.Table).Get)
 	if err != nil || recs[0].Version != uint64(f.clock) || recs[1].Version != 0 {
 		t.Errorf("get %+v, error %v", recs, err)
 	}
-	recs, err = f.Due(core.DueQuery{Queue: "q", Stripes: []int{0}, From: noon, To: noon.Add(1e9), Limit: 5})
+	recs, err = f.Query(core.DueQuery{Queue: "q", Stripes: []int{0}, From: noon, To: noon.Add(1e9), Limit: 5}, (*table.Table).Due)
 	if err != nil || len(recs) != 1 {
 		t.Errorf("due %+v, error %v", recs, err)
 	}
-	if recs, err = f.List(core.ListQuery{Limit: 0}); !errors.Is(err, core.ErrInvalid) {
+	if recs, err = f.Query(core.ListQuery{Limit: 0}, (*table.Table).List); !errors.Is(err, core.ErrInvalid) {
 		t.Errorf("list without a limit: %v, error %v", recs, err)
 	}
 	if f.RecordCount() != 1 || f.Clock() != f.clock || f.AppliedIndex() != l.Index {
@@ -128,7 +129,7 @@ func TestHistoryIsKept(t *testing.T) {
 	f.apply(t, f.send(codec.Position{}, op))
 	want := []core.Entry{{Key: "a", Slot: 3, Time: noon, Data: []byte("x"), Incident: true}}
 	for _, key := range []string{"a", ""} {
-		got, err := f.Log(core.LogQuery{Key: key, Limit: 5})
+		got, err := f.Query(core.LogQuery{Key: key, Limit: 5}, (*table.Table).Log)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -214,7 +215,7 @@ func TestEpochs(t *testing.T) {
 			key := fmt.Sprintf("%s %d", step.name, i)
 			l := f.send(try.known, put(key, 0))
 			a := f.apply(t, l)
-			recs, err := f.Get(core.GetQuery{Keys: []string{key}})
+			recs, err := f.Query(core.GetQuery{Keys: []string{key}}, (*table.Table).Get)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -315,7 +316,7 @@ func haltedAt(t *testing.T, f *fixture, results []any, index uint64) {
 	if f.AppliedIndex() != index || f.RecordCount() != 1 || results[2] != nil {
 		t.Errorf("index %d, want %d; %d records", f.AppliedIndex(), index, f.RecordCount())
 	}
-	if _, err := f.List(core.ListQuery{Limit: 1}); err == nil || !errors.Is(err, f.halts[0]) {
+	if _, err := f.Query(core.ListQuery{Limit: 1}, (*table.Table).List); err == nil || !errors.Is(err, f.halts[0]) {
 		t.Errorf("a read: %v", err)
 	}
 	if _, err := f.Snapshot(); !errors.Is(err, f.halts[0]) {
@@ -380,7 +381,7 @@ func TestConcurrentReadsAndWrites(t *testing.T) {
 				f.Identity()
 				f.LatestHash()
 				f.Clock()
-				if _, err := f.List(core.ListQuery{Limit: 100}); err != nil {
+				if _, err := f.Query(core.ListQuery{Limit: 100}, (*table.Table).List); err != nil {
 					t.Error(err)
 				}
 				if err := f.WaitApplied(t.Context(), min(f.AppliedIndex()+1, 200)); err != nil {

@@ -15,6 +15,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/core"
 )
@@ -65,7 +66,7 @@ func (f *fixture) matchVersions(t *testing.T, l *hraft.Log) {
 		t.Fatal(err)
 	}
 	for i := range ops {
-		recs, err := f.Get(core.GetQuery{Keys: []string{ops[i].Old.Key}})
+		recs, err := f.Query(core.GetQuery{Keys: []string{ops[i].Old.Key}}, (*table.Table).Get)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -64,7 +64,7 @@ func TestWatchedChangeIsReadable(t *testing.T) {
 		received := 0
 		end := startWatch(t, f.FSM, func(c core.Change) {
 			received++
-			recs, err := f.Get(core.GetQuery{Keys: []string{c.Key}})
+			recs, err := f.Query(core.GetQuery{Keys: []string{c.Key}}, (*table.Table).Get)
 			if err != nil || recs[0].Version < c.Version {
 				t.Errorf("heard of version %d, read %d, error %v", c.Version, recs[0].Version, err)
 			}
