@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,7 +156,7 @@ func (e *Exec) runProgram(ctx context.Context, run core.Run, p *ExecPayload, sec
 	}
 	out := &tailWriter{to: run.Output()}
 	clean := newRedactor(out, secrets)
-	err = runSession(ctx, cmd, clean, e.grace())
+	err = runSession(ctx, cmd, clean, cmp.Or(e.Grace, defaultGrace))
 	_ = clean.Close() // writes to a run's output never fail
 	switch {
 	case err == nil:
@@ -207,10 +208,7 @@ func (p *ExecPayload) check(isProgram func(string) bool) error {
 	if len(p.Argv) == 0 || p.Argv[0] == "" {
 		return payloadError("argv", "the list is empty", `write the program and its arguments, such as ["ls", "-l"]`)
 	}
-	if p.Shell {
-		return p.checkNUL()
-	}
-	if len(p.Argv) == 1 && strings.ContainsAny(p.Argv[0], " |&;<>$") && !isProgram(p.Argv[0]) {
+	if !p.Shell && len(p.Argv) == 1 && strings.ContainsAny(p.Argv[0], " |&;<>$") && !isProgram(p.Argv[0]) {
 		return payloadError("argv", fmt.Sprintf("%q looks like a command line", p.Argv[0]), `write each argument as a separate element, or add "shell": true`)
 	}
 	return p.checkNUL()
@@ -264,11 +262,4 @@ func (e *Exec) environ(run core.Run, extra map[string]string) []string {
 		"BELFRY_TRIGGER="+run.String(),
 		"BELFRY_IDEMPOTENCY_KEY="+run.IdempotencyKey(),
 	)
-}
-
-func (e *Exec) grace() time.Duration {
-	if e.Grace == 0 {
-		return defaultGrace
-	}
-	return e.Grace
 }

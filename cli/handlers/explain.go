@@ -66,10 +66,7 @@ func explainStart(cmd *exec.Cmd, err error) error {
 			return fmt.Errorf("payload.dir: cannot enter %s: %w; create the directory on this pod, or use another directory", cmd.Dir, bad)
 		}
 	}
-	path := cmd.Path
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(cmd.Dir, path)
-	}
+	path := programPath(cmd)
 	var why string
 	switch {
 	case errors.Is(err, syscall.ENOENT):
@@ -97,14 +94,19 @@ func explainExit(cmd *exec.Cmd, err error) error {
 	if !ok || exit.ExitCode() != 127 { // env and shells exit with 127 if a command is not found
 		return err
 	}
-	path := cmd.Path
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(cmd.Dir, path)
-	}
+	path := programPath(cmd)
 	if strings.HasSuffix(interpreter(path), "\r") {
 		return fmt.Errorf("%w: %s", err, explainCRLF(path))
 	}
 	return err
+}
+
+// programPath resolves a relative program against the command's working directory.
+func programPath(cmd *exec.Cmd) string {
+	if filepath.IsAbs(cmd.Path) {
+		return cmd.Path
+	}
+	return filepath.Join(cmd.Dir, cmd.Path)
 }
 
 func explainNotFound(path string) string {
@@ -153,11 +155,10 @@ func explainExecFormat(path string) string {
 // not start with #!.
 func interpreter(path string) string {
 	line, _, _ := bytes.Cut(head(path), []byte("\n"))
-	name, _ := bytes.CutPrefix(line, []byte("#!"))
-	if len(name) == len(line) {
-		return ""
+	if name, ok := bytes.CutPrefix(line, []byte("#!")); ok {
+		return string(name)
 	}
-	return string(name)
+	return ""
 }
 
 // head returns up to 256 bytes from the start of a file. It returns no bytes if the file cannot be

@@ -208,10 +208,7 @@ func (h *HTTP) limit(run core.Run, p *HTTPPayload) (time.Duration, error) {
 	if run.Timeout > 0 {
 		return 0, nil
 	}
-	if h.Timeout > 0 {
-		return h.Timeout, nil
-	}
-	return defaultTimeout, nil
+	return cmp.Or(max(h.Timeout, 0), defaultTimeout), nil
 }
 
 // request builds the HTTP request. It returns a permanent error if the payload is invalid.

@@ -1,6 +1,7 @@
 package handlers
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
@@ -19,9 +20,7 @@ func Log(ctx context.Context, run core.Run) error {
 	if err := decode(run, &p); err != nil {
 		return err
 	}
-	if p.Message == "" {
-		p.Message = "fired"
-	}
+	p.Message = cmp.Or(p.Message, "fired")
 	if err := p.bind(&run); err != nil {
 		return err
 	}

@@ -22,10 +22,9 @@ func isSubstantial(n int, secret string) bool { return n >= 4 && 2*n >= len(secr
 // escape sequences. It buffers any trailing bytes that could be the start of a secret, so the caller
 // must call Close to flush them.
 type redactor struct {
-	to      io.Writer
-	secrets []string
-	first   *secretIndex
-	masker  *rewriteMasker // receives the output if there are secrets
+	to     io.Writer
+	first  *secretIndex
+	masker *rewriteMasker // receives the output if there are secrets
 
 	mu      sync.Mutex
 	scanner termtext.Scanner
@@ -41,7 +40,7 @@ type redactor struct {
 type secretIndex [256][]string
 
 func newRedactor(to io.Writer, secrets []string) *redactor {
-	r := &redactor{to: to, secrets: secrets, first: new(secretIndex)}
+	r := &redactor{to: to, first: new(secretIndex)}
 	for _, s := range secrets {
 		r.first[s[0]] = append(r.first[s[0]], s)
 	}
@@ -52,7 +51,7 @@ func newRedactor(to io.Writer, secrets []string) *redactor {
 }
 
 func (r *redactor) Write(p []byte) (int, error) {
-	if len(r.secrets) == 0 {
+	if r.masker == nil {
 		return r.to.Write(p)
 	}
 	r.mu.Lock()
