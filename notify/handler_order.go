@@ -26,15 +26,11 @@ func (r *Receiver) deliveryID(m *Message) string {
 func (d *delivery) recordDelivery(ctx context.Context, msg *Message) error {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
-	if d.m.Deliveries == nil {
-		d.m.Deliveries = map[string]openDeliveries{}
-	}
-	if d.m.Deliveries[d.r.Name] == nil {
-		d.m.Deliveries[d.r.Name] = openDeliveries{}
-	}
+	open := d.m.Deliveries[d.r.Name]
 	for i := range msg.Notices {
-		d.m.Deliveries[d.r.Name][msg.Notices[i].Job] = d.r.deliveryID(msg)
+		open = withEntry(open, msg.Notices[i].Job, d.r.deliveryID(msg))
 	}
+	d.m.Deliveries = withEntry(d.m.Deliveries, d.r.Name, open)
 	d.m.dequeue(d.r.Name, len(msg.Notices))
 	return d.saveBatches(ctx)
 }

@@ -103,15 +103,13 @@ func (m *state) push(receiver string, notices []Notice) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.Pending == nil {
-		m.Pending = map[string]*pending{}
-	}
 	p := cmp.Or(m.Pending[receiver], &pending{})
 	p.Batch = cmp.Or(p.Batch, len(p.Notices)-p.Refused)
 	p.Notices = append(p.Notices, notices...)
 	m.Incidents.nameIncidents(p.Notices[len(p.Notices)-len(notices):])
 	p.condense(maxQueued)
-	m.Pending[receiver], m.dirty = p, true
+	m.Pending = withEntry(m.Pending, receiver, p)
+	m.dirty = true
 }
 
 // queue returns a read-only copy of a queue.

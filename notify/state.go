@@ -113,10 +113,7 @@ func (n *Notifier) saveProgress(ctx context.Context, m *state, receiver string, 
 	if m.dirty {
 		return n.save(ctx, m)
 	}
-	if m.delivered == nil {
-		m.delivered = progress{}
-	}
-	m.delivered[receiver] += count
+	m.delivered = withEntry(m.delivered, receiver, m.delivered[receiver]+count)
 	data, err := json.Marshal(m.delivered)
 	if err != nil {
 		return err

@@ -57,13 +57,7 @@ func (c *taskCheck) reportNew(ctx context.Context, m *state, receiver, pattern s
 	}
 	g.Total, g.partial = a.Count+g.Fresh, true
 	m.push(receiver, c.evaluate(ctx, pattern, &a, g))
-	if m.Tasks == nil {
-		m.Tasks = taskAlerts{}
-	}
-	if m.Tasks[receiver] == nil {
-		m.Tasks[receiver] = map[string]taskAlert{}
-	}
-	m.Tasks[receiver][pattern] = a
+	m.Tasks = withEntry(m.Tasks, receiver, withEntry(m.Tasks[receiver], pattern, a))
 }
 
 // reportPass compares the alerts with a complete pass over the failed tasks.

@@ -118,13 +118,10 @@ func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state, x *
 		if !receivers[i].matches(subjectOf(&j.Job), j.Labels) {
 			continue
 		}
-		if all[name] == nil {
-			all[name] = map[string]*taskGroup{}
-		}
 		g := all[name][pattern]
 		if g == nil {
 			g = &taskGroup{}
-			all[name][pattern] = g
+			all[name] = withEntry(all[name], pattern, g)
 		}
 		if g.Total++; ended.After(m.Tasks[name][pattern].Latest) {
 			g.Fresh++
