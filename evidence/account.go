@@ -52,9 +52,7 @@ func (a *Account) covers(fire time.Time) bool {
 // explains why a fire time has no finished execution.
 func (w *Writer) Account(pod, session string, a Account) error {
 	a.Fire = a.Fire.UTC()
-	if !a.Through.IsZero() {
-		a.Through = a.Through.UTC()
-	}
+	a.Through = a.Through.UTC()
 	if err := w.writeAccount(pod, session, a); err != nil {
 		return fmt.Errorf("account for %s@%s: %w", a.Job, stamp(a.Fire), err)
 	}

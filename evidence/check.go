@@ -37,12 +37,7 @@ const (
 
 func (o *Options) withDefaults() Options {
 	v := *cmp.Or(o, &Options{})
-	switch {
-	case v.Skew == 0:
-		v.Skew = defaultSkew
-	case v.Skew < 0:
-		v.Skew = 0
-	}
+	v.Skew = max(cmp.Or(v.Skew, defaultSkew), 0)
 	v.Settle = cmp.Or(max(v.Settle, 0), defaultSettle)
 	v.Window = cmp.Or(max(v.Window, 0), defaultWindow)
 	return v
@@ -113,9 +108,7 @@ func (rep *Report) checkJobs(run *Run, later []Run, records []Record, accounts [
 			checkEarly(s, opts.Skew),
 			checkTokens(s, opts.Skew),
 		)
-		for _, v := range found {
-			rep.violate(v)
-		}
+		rep.Violations = append(rep.Violations, found...)
 		line := JobReport{Job: s.id, Executions: len(s.records)}
 		line.count(s, rep.Now)
 		line.Expected -= len(accounted)

@@ -26,9 +26,7 @@ type Execution struct {
 
 func (e Execution) utc() Execution {
 	e.Fire, e.Start, e.End = e.Fire.UTC(), e.Start.UTC(), e.End.UTC()
-	if !e.Nominal.IsZero() {
-		e.Nominal = e.Nominal.UTC()
-	}
+	e.Nominal = e.Nominal.UTC()
 	return e
 }
 
@@ -183,14 +181,14 @@ func (r *Run) end() time.Time {
 	return last
 }
 
-// find returns the entry for the named job, or nil.
-func (r *Run) find(job string) *Job {
+// covers reports whether the test run lists the named job with a range that includes fire.
+func (r *Run) covers(job string, fire time.Time) bool {
 	for i := range r.Jobs {
 		if r.Jobs[i].Job == job {
-			return &r.Jobs[i]
+			return r.Jobs[i].covers(fire)
 		}
 	}
-	return nil
+	return false
 }
 
 func (j *Job) covers(fire time.Time) bool { return !fire.Before(j.From) && !fire.After(j.To) }

@@ -29,16 +29,19 @@ func makePlan(j Job, later []Run, records []Record, now time.Time, settle time.D
 	if err != nil {
 		return nil, err
 	}
+	coveredLater := func(fire time.Time) bool {
+		return slices.ContainsFunc(later, func(r Run) bool { return r.covers(j.Job, fire) })
+	}
 	p := &plan{job: j, interval: schedule.CompletionInterval()}
 	if p.interval != 0 {
-		p.fires = slices.DeleteFunc(completionFires(&j, p.interval, records), func(f time.Time) bool { return covered(j.Job, f, later) })
+		p.fires = slices.DeleteFunc(completionFires(&j, p.interval, records), coveredLater)
 	}
 	f := schedule.Next(j.From.Add(-time.Millisecond))
 	for n := 0; !f.IsZero() && !f.After(j.To); n++ {
 		if n == maxFires {
 			return nil, fmt.Errorf("schedule %q has more than %d fire times from %s to %s", j.Schedule, maxFires, stamp(j.From), stamp(j.To))
 		}
-		if !f.Before(j.From) && !covered(j.Job, f, later) {
+		if !f.Before(j.From) && !coveredLater(f) {
 			p.fires = append(p.fires, f)
 		}
 		next := schedule.Next(f)
@@ -49,15 +52,6 @@ func makePlan(j Job, later []Run, records []Record, now time.Time, settle time.D
 	}
 	p.due = sort.Search(len(p.fires), func(i int) bool { return !p.fires[i].Before(now.Add(-settle)) })
 	return p, nil
-}
-
-func covered(job string, fire time.Time, runs []Run) bool {
-	for i := range runs {
-		if j := runs[i].find(job); j != nil && j.covers(fire) {
-			return true
-		}
-	}
-	return false
 }
 
 // has reports whether fire is one of the plan's fire times.
@@ -89,7 +83,7 @@ func assignRecords(runs []Run, records []Record) [][]Record {
 
 func owner(runs []Run, r *Record) int {
 	for i := len(runs) - 1; i >= 0; i-- {
-		if j := runs[i].find(r.Job); j != nil && j.covers(r.Fire) {
+		if runs[i].covers(r.Job, r.Fire) {
 			return i
 		}
 	}
@@ -128,8 +122,9 @@ func (s *jobLog) explained(r *Record) bool {
 	return !r.Nominal.IsZero() || s.plan != nil && s.plan.has(r.Fire)
 }
 
-// triggers groups the records by fire time. It sorts each group by attempt and then by start time.
-func (s *jobLog) triggers() [][]Record {
+// groups sorts the records by fire time, attempt and start time, and groups the neighbors for which
+// same is true.
+func (s *jobLog) groups(same func(a, b *Record) bool) [][]Record {
 	sorted := slices.Clone(s.records)
 	slices.SortStableFunc(sorted, func(a, b Record) int {
 		return cmp.Or(a.Fire.Compare(b.Fire), cmp.Compare(a.Attempt, b.Attempt), a.Start.Compare(b.Start))
@@ -137,7 +132,7 @@ func (s *jobLog) triggers() [][]Record {
 	var groups [][]Record
 	for len(sorted) > 0 {
 		n := 1
-		for n < len(sorted) && sorted[n].Fire.Equal(sorted[0].Fire) {
+		for n < len(sorted) && same(&sorted[0], &sorted[n]) {
 			n++
 		}
 		groups = append(groups, sorted[:n:n])

@@ -11,19 +11,12 @@ import (
 // attempt twice or to exceed the job's attempt limit.
 func checkTwice(s *jobLog) []Violation {
 	var found []Violation
-	for _, group := range s.triggers() {
-		for len(group) > 0 {
-			n := 1
-			for n < len(group) && group[n].Attempt == group[0].Attempt {
-				n++
-			}
-			if n > 1 {
-				found = append(found, s.violation(CheckTwice, fmt.Sprintf("executed %d times as attempt %d", n, group[0].Attempt), group[:n]...))
-			}
-			if s.plan != nil && s.plan.job.Attempts > 0 && group[0].Attempt > s.plan.job.Attempts {
-				found = append(found, s.violation(CheckTwice, fmt.Sprintf("executed as attempt %d although this job is tried at most %d times", group[0].Attempt, s.plan.job.Attempts), group[:n]...))
-			}
-			group = group[n:]
+	for _, group := range s.groups(sameAttempt) {
+		if n := len(group); n > 1 {
+			found = append(found, s.violation(CheckTwice, fmt.Sprintf("executed %d times as attempt %d", n, group[0].Attempt), group...))
+		}
+		if s.plan != nil && s.plan.job.Attempts > 0 && group[0].Attempt > s.plan.job.Attempts {
+			found = append(found, s.violation(CheckTwice, fmt.Sprintf("executed as attempt %d although this job is tried at most %d times", group[0].Attempt, s.plan.job.Attempts), group...))
 		}
 	}
 	return found
@@ -44,13 +37,13 @@ func checkNear(s *jobLog, window time.Duration) []Violation {
 				continue
 			}
 			other := &s.records[k]
-			if other.Fire.Equal(r.Fire) || other.Start.Sub(r.Start).Abs() > window {
+			gap := other.Start.Sub(r.Start).Abs()
+			if other.Fire.Equal(r.Fire) || gap > window {
 				continue
 			}
 			if k > i && !s.explained(other) {
 				continue // the pair is reported when the loop reaches other
 			}
-			gap := other.Start.Sub(r.Start).Abs()
 			found = append(found, s.violation(CheckNear, fmt.Sprintf("started %v from another execution, under a fire time of its own", gap), *r, *other))
 			break
 		}
@@ -64,7 +57,7 @@ func checkMissing(s *jobLog) []Violation {
 	if s.plan == nil {
 		return nil
 	}
-	groups := s.triggers()
+	groups := s.groups(sameTrigger)
 	var found []Violation
 	for _, fire := range s.plan.fires[:s.plan.due] {
 		k, there := slices.BinarySearchFunc(groups, fire, func(g []Record, f time.Time) int { return g[0].Fire.Compare(f) })
@@ -149,9 +142,7 @@ func checkEarly(s *jobLog, skew time.Duration) []Violation {
 // between attempts of a trigger, and that no two executions share a token. It skips the duplicates
 // that checkTwice reports.
 func checkTokens(s *jobLog, skew time.Duration) []Violation {
-	found := s.tokensOverStarts(skew)
-	found = append(found, s.tokensOverAttempts(skew)...)
-	return append(found, s.tokensShared(skew)...)
+	return slices.Concat(s.tokensOverStarts(skew), s.tokensOverAttempts(skew), s.tokensShared(skew))
 }
 
 func (s *jobLog) tokensOverStarts(skew time.Duration) []Violation {
@@ -176,7 +167,7 @@ func (s *jobLog) tokensOverStarts(skew time.Duration) []Violation {
 // cannot establish.
 func (s *jobLog) tokensOverAttempts(skew time.Duration) []Violation {
 	var found []Violation
-	for _, group := range s.triggers() {
+	for _, group := range s.groups(sameTrigger) {
 		for i := 1; i < len(group); i++ {
 			a, b := &group[i-1], &group[i]
 			if a.Attempt < b.Attempt && b.Token <= a.Token && !ordered(a, b, skew) {
@@ -208,7 +199,9 @@ func (s *jobLog) tokensShared(skew time.Duration) []Violation {
 // ordered reports whether a certainly started before b, allowing for clock skew.
 func ordered(a, b *Record, skew time.Duration) bool { return a.Start.Add(skew).Before(b.Start) }
 
-func sameAttempt(a, b *Record) bool { return a.Fire.Equal(b.Fire) && a.Attempt == b.Attempt }
+func sameTrigger(a, b *Record) bool { return a.Fire.Equal(b.Fire) }
+
+func sameAttempt(a, b *Record) bool { return sameTrigger(a, b) && a.Attempt == b.Attempt }
 
 // violation returns a Violation for the trigger of the first record.
 func (s *jobLog) violation(c CheckName, detail string, records ...Record) Violation {

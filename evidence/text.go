@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -126,10 +127,8 @@ func (rep *Report) idleNames() []string {
 // pod returns the pod name from the file name, without the session ID.
 func (f *IdleFile) pod() string {
 	name := strings.TrimSuffix(f.File, executionsExt)
-	if i := strings.LastIndexByte(name, '-'); i > 0 {
-		return name[:i]
-	}
-	return name
+	pod, _, _ := strings.CutLast(name, "-")
+	return cmp.Or(pod, name)
 }
 
 func (rep *Report) writeVerdicts(p *page) {

@@ -209,9 +209,7 @@ func namePart(s string) string {
 		}
 		return '_'
 	}, s)
-	if len(clean) > maxNamePart {
-		clean = clean[:maxNamePart]
-	}
+	clean = clean[:min(len(clean), maxNamePart)]
 	if clean == "" || clean[0] == '.' { // no hidden files
 		return "_" + clean
 	}
