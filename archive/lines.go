@@ -81,13 +81,13 @@ func (a *Archive) lines(ctx context.Context, x *index, q *LinesQuery) (LinesPage
 	if first < 0 {
 		first = len(x.chunks)
 	}
-	selected := &index{Log: x.Log, chunks: x.chunks[first:]}
+	selected := x.chunks[first:]
 	var resumes map[int64]int64
 	if q.Search == "" {
-		selected.chunks, resumes = abridge(selected.chunks)
+		selected, resumes = abridge(selected)
 	}
 	var read, end int64
-	for c, err := range a.contents(ctx, selected, 0) {
+	for c, err := range a.contents(ctx, &x.Log, selected) {
 		if err != nil {
 			return LinesPage{}, err
 		}

@@ -17,10 +17,10 @@ type loadedChunk struct {
 	requests int // set by contents: the requests for this chunk and the chunks before it
 }
 
-// contents returns the chunks of a log in order, from the chunk with the index first. It loads
-// ahead, so that many small chunks take little longer than one.
-func (a *Archive) contents(ctx context.Context, x *index, first int) iter.Seq2[loadedChunk, error] {
-	folder := idOfRun(x.Job, x.Fire).folder()
+// contents returns some chunks of a log in order, with their output. It loads ahead, so that many
+// small chunks take little longer than one.
+func (a *Archive) contents(ctx context.Context, log *Log, chunks []chunk) iter.Seq2[loadedChunk, error] {
+	folder := idOfRun(log.Job, log.Fire).folder()
 	share := func(group []chunk) float64 {
 		size := group[len(group)-1].end() - group[0].offset
 		return max(1.0/concurrentReads, float64(size)/prefetchSize)
@@ -33,7 +33,7 @@ func (a *Archive) contents(ctx context.Context, x *index, first int) iter.Seq2[l
 	}
 	return func(yield func(loadedChunk, error) bool) {
 		requests := 0
-		for group, err := range prefetch(ctx, groupByRequest(x.chunks[first:]), share, load) {
+		for group, err := range prefetch(ctx, groupByRequest(chunks), share, load) {
 			if err != nil {
 				yield(loadedChunk{}, err)
 				return

@@ -169,7 +169,7 @@ func (a *Archive) bytes(ctx context.Context, x *index, offset int64) (BytesPage,
 	for end < len(x.chunks) && x.chunks[end].offset == x.chunks[end-1].end() && x.chunks[end].offset-page.Offset < bytesPerPage {
 		end++
 	}
-	for c, err := range a.contents(ctx, &index{Log: x.Log, chunks: x.chunks[:end]}, first) {
+	for c, err := range a.contents(ctx, &x.Log, x.chunks[first:end]) {
 		if err != nil {
 			return BytesPage{}, err
 		}
