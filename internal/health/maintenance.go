@@ -58,12 +58,8 @@ func (x *Judge) timeSince(from time.Time, job *core.Job) time.Duration {
 
 // maintenanceProblems reports the holds.
 func (c *Cluster) maintenanceProblems() (found []Problem) {
-	m := c.Survey.Maintenance
-	if m == nil {
-		return nil
-	}
-	for i := range m.Holds {
-		h := &m.Holds[i]
+	for i := range c.Holds {
+		h := &c.Holds[i]
 		remedy := Advise("end the hold ", withHoldEnd(h.Queue))
 		found = append(found, Problem{Kind: Hold, Subject: "maintenance", Severity: Notice, Since: h.Since, Cause: explain.HoldText(h), Remedy: remedy})
 	}

@@ -52,9 +52,6 @@ func asControl(final byte) byte {
 	return 0
 }
 
-// escape applies an escape sequence of two bytes.
-func (r *Renderer) escape(final byte) { r.control(nil, asControl(final)) }
-
 // control applies a control sequence (CSI).
 func (r *Renderer) control(params []byte, final byte) {
 	if bytes.ContainsFunc(params, func(c rune) bool { return c < '0' || c > ';' }) {

@@ -60,7 +60,7 @@ func (r *Renderer) Feed(output []byte) {
 		case controlEnd:
 			r.control(r.scanner.sequence[2:len(r.scanner.sequence)-1], b)
 		case escapeEnd:
-			r.escape(b)
+			r.control(nil, asControl(b))
 		case Sequence:
 		}
 	}

@@ -37,7 +37,7 @@ var weekdayField = regexp.MustCompile(`(?i)^([^a-z]|.$|.[0-9/]|SUN|MON|TUE|WED|T
 // isTrailingZone reports whether word, the last word of an expression, is a zone name rather than a
 // cron field. The zone does not have to exist.
 func isTrailingZone(word string, fields []string) bool {
-	if strings.IndexFunc(word, notInZone) >= 0 || weekdayField.MatchString(word) {
+	if strings.ContainsFunc(word, notInZone) || weekdayField.MatchString(word) {
 		return false
 	}
 	if _, bad := Known(word); bad == nil {

@@ -61,8 +61,8 @@ func (r Reader) TimeInZone(text string) (time.Time, error) {
 		}
 		return r.Now.Add(d).UTC(), nil
 	}
-	if i := strings.LastIndexByte(text, ' '); i > 0 && dateAlone.MatchString(text[i+1:]) {
-		text = text[i+1:] + " " + text[:i] // move the date to the front, as for "18:00 tomorrow"
+	if rest, date, ok := strings.CutLast(text, " "); ok && dateAlone.MatchString(date) {
+		text = date + " " + rest // move the date to the front, as for "18:00 tomorrow"
 	}
 	w, bad := parseWall(text)
 	if bad != nil {

@@ -67,7 +67,7 @@ func Known(name string) (*time.Location, *Error) {
 }
 
 func load(name string) *time.Location {
-	if name == "" || len(name) > MaxZone || strings.Contains(name, "//") || strings.IndexFunc(name, notInZone) >= 0 {
+	if name == "" || len(name) > MaxZone || strings.Contains(name, "//") || strings.ContainsFunc(name, notInZone) {
 		return nil
 	}
 	loc, err := time.LoadLocation(name)
