@@ -76,20 +76,16 @@ func (s *Scheduler) newRollback(id string, job *Job, undone *AuditEntry, lastSou
 	req.makes = step.EventPut
 	req.creates = true
 	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
-		put := step.Event{
-			Type:   step.EventPut,
-			Job:    job.internal(),
-			Reason: "rollback of " + undone.ID,
-			Source: step.PutSource{Name: lastSource, Past: true},
+		put := step.Event{Type: step.EventPut, Job: job.internal(), Reason: "rollback of " + undone.ID, Source: step.PutSource{Name: lastSource}}
+		if spec != nil {
+			put.Source = step.SourceOf(spec)
 		}
+		put.Source.Past = true
 		if pause := undone.Paused; pause != nil {
 			inEffect := pause.Until.IsZero() || clock.FromTime(pause.Until) > s.clock.StoreTime()
 			if inEffect {
 				put.Source.Paused = (*step.Paused)(pause)
 			}
-		}
-		if spec != nil {
-			put.Source.Name = spec.Source
 		}
 		return put, nil
 	}

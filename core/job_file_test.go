@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
 // putAll puts the jobs and returns each result in the format "id kind".
@@ -131,4 +132,34 @@ func TestJobRemovedFromSourceFile(t *testing.T) {
 	if got := left(); len(got) != 0 {
 		t.Errorf("left after pruning: %q", got)
 	}
+}
+
+func TestOnlyItsFileClearsTheMarkOfARemovedJob(t *testing.T) {
+	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
+		ctx, s := core.WithActor(t.Context(), "operator"), c.Client() // only edits with an actor can be rolled back
+		putCalendar := func(days ...core.DayOff) error {
+			_, err := s.PutCalendar(ctx, core.Calendar{Name: "off", Days: days})
+			return err
+		}
+		c.Must(putCalendar())
+		job := core.Job{ID: "report", Handler: "work", Schedule: core.Every(time.Hour), DaysOff: []string{"off"}}
+		putAll(t, s, core.PutOptions{Source: "f"}, job)
+		c.Must(s.MarkLeft(ctx, "f", []string{"report"}))
+		marked := c.Job("report").Source.Left
+		wantMark := func(after string, want time.Time) {
+			if got := c.Job("report").Source.Left; !got.Equal(want) || marked.IsZero() {
+				t.Errorf("after %s, the job left its file at %v, want %v", after, got, want)
+			}
+		}
+
+		c.Must(s.Edit(ctx, "report", func(j *core.Job) error { j.Priority = 1; return nil }))
+		wantMark("an edit", marked)
+		_, err := s.Rollback(ctx, "report", "")
+		c.Must(err)
+		wantMark("a rollback", marked)
+		c.Must(putCalendar(core.DayOff{Day: core.DayOf(time.Now().Date()) + 1}))
+		wantMark("a change of its calendar", marked)
+		putAll(t, s, core.PutOptions{Source: "f"}, job)
+		wantMark("an import", time.Time{})
+	})
 }

@@ -124,8 +124,7 @@ func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error
 				Remedy:  "create another job and delete this one",
 			}
 		}
-		source := step.PutSource{Name: spec.Source, RemovedAt: spec.RemovedAt}
-		return step.Event{Type: step.EventPut, Job: j.internal(), Source: source}, j.Validate()
+		return step.Event{Type: step.EventPut, Job: j.internal(), Source: step.SourceOf(spec)}, j.Validate()
 	})
 	req.makes = step.EventPut
 	return s.request(ctx, req)

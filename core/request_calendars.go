@@ -16,7 +16,7 @@ import (
 // newCalendarRefresh returns a request that updates a job's excluded dates from its calendars.
 func newCalendarRefresh(id string) *request {
 	return newJobRequest("update the excluded dates of", id, func(spec *jobdef.Spec, _ *step.State) (step.Event, error) {
-		return step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.PutSource{Name: spec.Source}}, nil
+		return step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.SourceOf(spec)}, nil
 	})
 }
 

@@ -307,7 +307,8 @@ func (r *receiver) redefine(a *arrival, other *parcel) error {
 	if err != nil {
 		return fmt.Errorf("merge %s: %w", a.Key, err)
 	}
-	put := step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.PutSource{Name: spec.Source, Past: true}}
+	put := step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.SourceOf(spec)}
+	put.Source.Past = true
 	if other.state.Mode == step.ModePaused {
 		put.Source.Paused = &step.Paused{Reason: other.state.PauseReason, Until: other.state.Until.Time()}
 	}

@@ -132,10 +132,16 @@ const (
 // PutSource holds the options of a put that are not part of the definition.
 type PutSource struct {
 	Name      string
-	RemovedAt clock.Micros // an edit keeps jobdef.Spec.RemovedAt, because the file still lacks the job
+	RemovedAt clock.Micros // becomes jobdef.Spec.RemovedAt
 	Past      bool         // store a one-off job as finished if its time has passed
 	Progress  *Progress    // initial progress; used only if the put creates the job
 	Paused    *Paused      // if not nil, pause the job
+}
+
+// SourceOf returns the options of a put that does not come from the job's file, and so changes nothing
+// about the job's relation to that file.
+func SourceOf(spec *jobdef.Spec) PutSource {
+	return PutSource{Name: spec.Source, RemovedAt: spec.RemovedAt}
 }
 
 // A Paused value records why a job is paused, when the pause began and when it ends.
