@@ -24,6 +24,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -71,8 +72,10 @@ type faults struct {
 	delay  time.Duration // longest delay of a response
 	lost   atomic.Int64  // number of responses dropped so far
 	skew   time.Duration // offset added to the pod's clock
-	random *rand.ChaCha8 // guarded by faultyStore.mu
 	log    *slog.Logger  // reports the first dropped response
+
+	mu     sync.Mutex // guards source
+	source *rand.ChaCha8
 }
 
 // These are the points at which a pod can kill itself.
@@ -117,7 +120,7 @@ func parse(args []string) (*config, error) {
 	p.faults.ttl = p.options.SessionTTL
 	var key [32]byte
 	copy(key[:], fmt.Sprint(p.options.Name, *seed))
-	p.faults.random = rand.NewChaCha8(key)
+	p.faults.source = rand.NewChaCha8(key)
 	return p, nil
 }
 
