@@ -48,6 +48,8 @@ type direction struct {
 	delay time.Duration
 	bytes atomic.Int64
 	fate  Fate // guarded by Proxy.mu
+
+	before atomic.Pointer[func()] // is called before the fate of each chunk is read
 }
 
 // A chunk is data from one side of a connection and the time at which the other side receives it.
@@ -80,6 +82,10 @@ func (p *Proxy) Set(requests, replies Fate) {
 	close(p.changed)
 	p.changed = make(chan struct{})
 }
+
+// BeforeReply makes the proxy call fn before it handles each part of a reply, so that fn can decide
+// the fate of that part with [Proxy.Set].
+func (p *Proxy) BeforeReply(fn func()) { p.replies.before.Store(&fn) }
 
 // HasDropped reports whether the proxy has ever applied Lose or Cut to any data. A test can wait for
 // this before it ends a fault, because data that the proxy has not read yet would still pass.
@@ -194,6 +200,9 @@ func (p *Proxy) deliver(to net.Conn, chunks <-chan chunk, d *direction) {
 	for c := range chunks {
 		if err := timer.sleep(time.Until(c.due)); err != nil {
 			return
+		}
+		if before := d.before.Load(); before != nil {
+			(*before)()
 		}
 		switch fate := p.awaitFate(d); {
 		case fate == Cut:

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -80,7 +81,7 @@ var recordedParts = map[string]recordedPart{
 func script(lines string) func(*recorder) { return func(r *recorder) { r.do(r.bin, lines) } }
 
 // store stores the parts, ends the pod "writer" with end, and takes the views.
-func (r *recorder) store(parts []string, end func(*daemon)) {
+func (r *recorder) store(parts []string, end func(*proctest.Pod)) {
 	r.Parts = parts
 	r.startWebhook("unreported")
 	r.write("declared.yaml", declaredJobs("declared/old"))
@@ -99,7 +100,7 @@ func (r *recorder) store(parts []string, end func(*daemon)) {
 
 	p := r.startPod("first", "")
 	each(func(part recordedPart) func(*recorder) { return part.early })
-	p.stop()
+	p.Stop()
 	if r.s.kind == "raft" {
 		r.snapshot()
 	}
@@ -129,7 +130,7 @@ func (r *recorder) store(parts []string, end func(*daemon)) {
 
 // startPod starts a pod and waits until it is listed. Each check must wait for the session TTL of the
 // killed pods, so it is short.
-func (r *recorder) startPod(name, flags string) *daemon {
+func (r *recorder) startPod(name, flags string) *proctest.Pod {
 	p := r.start(r.bin, "pod --session-ttl 5s --name "+name+" "+flags)
 	waitfor.Condition(r.t, name+" serves", func() bool {
 		if !p.Running() {

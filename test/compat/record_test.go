@@ -65,7 +65,7 @@ type recorder struct {
 
 	commit string
 	want   map[string]int // executions so far
-	fleet  []*daemon      // further pods, which are killed with the pod "writer"
+	fleet  []*proctest.Pod      // further pods, which are killed with the pod "writer"
 }
 
 func newRecorder(t *testing.T, bin, commit, file string) *recorder {
@@ -106,7 +106,7 @@ func (r *recorder) save(names ...string) {
 
 func (r *recorder) redis(parts []string) {
 	r.s = redisStore(r.t)
-	r.store(parts, (*daemon).Kill)
+	r.store(parts, (*proctest.Pod).Kill)
 	r.writeDump("redis", r.dumpRedis())
 	r.save("redis")
 }
@@ -114,7 +114,7 @@ func (r *recorder) redis(parts []string) {
 func (r *recorder) etcd(parts []string, version etcdtest.Version) {
 	e := etcdtest.Start(r.t, etcdtest.Options{Version: version, NoFsync: true})
 	r.s = serverStore("etcd", e.URL(""))
-	r.store(parts, (*daemon).Kill)
+	r.store(parts, (*proctest.Pod).Kill)
 	r.writeDump("etcd", r.dumpEtcd(e))
 	r.save("etcd")
 }
@@ -125,7 +125,7 @@ func (r *recorder) raft(parts []string) {
 	_, port, err := net.SplitHostPort(proctest.QuietAddr(r.t))
 	r.check(err)
 	r.s = raftStoreIn(filepath.Join(r.dir, "raft"), "127.0.0.77:"+port)
-	r.store(parts, (*daemon).Kill)
+	r.store(parts, (*proctest.Pod).Kill)
 
 	// An erasure causes a second snapshot. Without it, as after a crash, the member replays the erasure.
 	snapshots, _ := filepath.Glob(filepath.Join(r.dir, "raft", "0", "snapshots", "*"))
@@ -163,7 +163,7 @@ func (r *recorder) interruptMigration(to store, arrived func() bool) {
 
 func (r *recorder) migration(parts []string) {
 	r.s = redisStore(r.t)
-	r.store(parts, (*daemon).stop)
+	r.store(parts, (*proctest.Pod).Stop)
 	r.writeDump("original", r.dumpRedis())
 	to := r.on(redisStore(r.t))
 	c := to.redisClient()
@@ -261,7 +261,7 @@ func (r *recorder) notifications() {
 	waitfor.Condition(r.t, "the jobs have failed", func() bool {
 		return !slices.ContainsFunc(r.must(r.bin, "job list -o json").json(r.t).([]any), func(job any) bool { return job.(map[string]any)["recent"] == nil })
 	})
-	p.stop()
+	p.Stop()
 
 	box := r.startInbox(false)
 	r.notifyUntil(r.bin, "writer", box, "the release tries to deliver", func() bool { return box.refused })

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -155,4 +156,14 @@ func (x *scenario) check(err error) {
 	if err != nil {
 		x.t.Fatal(err)
 	}
+}
+
+// start runs the command line of a pod in the scenario's directory and on its store, and does not
+// wait for the pod.
+func (x *scenario) start(bin, line string) *proctest.Pod {
+	x.t.Helper()
+	cmd := exec.Command(bin, append(words(line), "--backend", x.s.pod(0))...)
+	cmd.Dir = x.dir
+	cmd.Env = append(os.Environ(), "BELFRY_ARCHIVE=", "STORED_PW=correct-horse", portablePWD)
+	return proctest.StartPodCommand(x.t, line, cmd)
 }

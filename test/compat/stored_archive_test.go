@@ -50,7 +50,7 @@ func (x *scenario) fillArchive(bin, pod, flags string, jobs ...string) {
 		x.do(bin, "job run "+job)
 		x.pending(bin, 0, job)
 	}
-	p.stop()
+	p.Stop()
 }
 
 // expectLogs checks the log of the job "small", and both attempts of the latest run of "long".

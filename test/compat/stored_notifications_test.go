@@ -82,7 +82,7 @@ func (x *scenario) notifyUntil(bin, pod string, b *inbox, description string, ok
 		defer b.mu.Unlock()
 		return ok()
 	})
-	p.stop()
+	p.Stop()
 }
 
 // checkNotifications checks that the current version delivers the notices that the release has queued

@@ -90,7 +90,7 @@ func (f *fixture) prepare() {
 type podRun struct {
 	*fixture
 
-	pod  *daemon
+	pod  *proctest.Pod
 	pods int    // how many have started
 	http string // the pod's address
 	hook *webhook
@@ -113,7 +113,7 @@ func (f *fixture) run() {
 			then(r)
 		}
 	}
-	r.pod.stop()
+	r.pod.Stop()
 	f.expect(r.want)
 }
 
@@ -177,7 +177,7 @@ func (f *fixture) editExcluded() {
 func (r *podRun) useFeatures() {
 	for i, bin := range r.bins() {
 		if i > 0 {
-			r.pod.stop()
+			r.pod.Stop()
 			r.startPod(bin)
 		}
 		r.step(bin, "job run up\njob run waiter\njob run everywhere\njob run belfry:notify", "up down waiter everywhere")

@@ -25,7 +25,7 @@ func StartPodAsInit(t testing.TB, bin, name string, args ...string) *Pod {
 		Missing(t, "root", "PID namespaces are not available: "+string(bytes.TrimSpace(out)))
 	}
 	cmd := exec.Command(unshare, append([]string{"--pid", "--fork", "--mount-proc", "--kill-child=KILL", "--", bin}, podArgs(name, args)...)...)
-	p := startPod(t, name, cmd)
+	p := StartPodCommand(t, name, cmd)
 	waitfor.Condition(t, "the namespace has its first process", func() bool {
 		pids := children(cmd.Process.Pid)
 		if len(pids) == 0 && p.Running() {

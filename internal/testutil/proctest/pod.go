@@ -26,13 +26,13 @@ type Pod struct {
 // ends.
 func StartPod(t testing.TB, bin, name string, args ...string) *Pod {
 	t.Helper()
-	return startPod(t, name, exec.Command(bin, podArgs(name, args)...))
+	return StartPodCommand(t, name, exec.Command(bin, podArgs(name, args)...))
 }
 
 // StartPodOn is like [StartPod] but runs the pod on a host of a [Network].
 func StartPodOn(t testing.TB, h *Host, bin, name string, args ...string) *Pod {
 	t.Helper()
-	return startPod(t, name, h.Command(bin, podArgs(name, args)...))
+	return StartPodCommand(t, name, h.Command(bin, podArgs(name, args)...))
 }
 
 // StartPodLoggingTo is like [StartPod] but sends the pod's standard error to log.
@@ -40,17 +40,18 @@ func StartPodLoggingTo(t testing.TB, log *os.File, bin, name string, args ...str
 	t.Helper()
 	cmd := exec.Command(bin, podArgs(name, args)...)
 	cmd.Stderr = log
-	return startPod(t, name, cmd)
+	return StartPodCommand(t, name, cmd)
 }
 
 func podArgs(name string, args []string) []string {
 	return append([]string{"pod", "--name", name}, args...)
 }
 
-func startPod(t testing.TB, name string, cmd *exec.Cmd) *Pod {
+// StartPodCommand is like [StartPod] but runs a prepared command.
+func StartPodCommand(t testing.TB, name string, cmd *exec.Cmd) *Pod {
 	t.Helper()
 	p := &Pod{Name: name, t: t, what: "pod " + name}
-	cmd.Env = append(os.Environ(), "BELFRY_BACKEND=")
+	cmd.Env = append(cmd.Environ(), "BELFRY_BACKEND=")
 	if cmd.Stderr == nil {
 		cmd.Stdout, cmd.Stderr = &p.out, &p.out
 	}
@@ -68,6 +69,13 @@ func startPod(t testing.TB, name string, cmd *exec.Cmd) *Pod {
 
 // Interrupt sends SIGTERM, which makes the pod drain.
 func (p *Pod) Interrupt() { p.signal(syscall.SIGTERM) }
+
+// Stop drains the pod, which must then exit with code 0.
+func (p *Pod) Stop() {
+	p.t.Helper()
+	p.End(syscall.SIGTERM)
+	p.Exit(0, waitfor.Limit)
+}
 
 // Hangup sends SIGHUP, as if the pod's terminal had closed.
 func (p *Pod) Hangup() { p.signal(syscall.SIGHUP) }
