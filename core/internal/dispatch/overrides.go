@@ -26,23 +26,9 @@ func (l *laneState) currentWidth() int { return l.override.WidthOf(l.width, l.li
 // HasPermit reports whether the rate of the task's queue allows its claim.
 func (t *Task) HasPermit() bool { return t.lane.contender.Permits().AllowsClaim() }
 
-// Permits returns the permits of a queue, which the host keeps up to date (R55).
-func (d *Dispatcher) Permits(queue string) *lane.Permits { return d.chooser.Permits(queue) }
-
-// TopPriority calls [lane.Chooser.TopPriority].
-func (d *Dispatcher) TopPriority(queue string) (priority int, waiting bool) {
-	return d.chooser.TopPriority(queue)
-}
-
-// ShareEqually calls [lane.Chooser.ShareEqually].
-func (d *Dispatcher) ShareEqually(queue string, resource lane.Resource) {
-	d.chooser.ShareEqually(queue, resource)
-}
-
-// WaitingLanes calls [lane.Chooser.WaitingLanes].
-func (d *Dispatcher) WaitingLanes(queue string, priority int) float64 {
-	return d.chooser.WaitingLanes(queue, priority)
-}
+// Chooser returns the chooser of the lanes, whose permits the host keeps up to date (R55). Only the
+// Dispatcher may begin and end turns.
+func (d *Dispatcher) Chooser() *lane.Chooser[*laneState] { return d.chooser }
 
 // fractionOf returns [lane.Contender.Fraction]. The pods divide a lane without a group, and all pods
 // receive the same offers.

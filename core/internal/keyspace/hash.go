@@ -8,6 +8,15 @@ func StripeOf(key string, stripes int) int {
 	return int(Hash(key) % uint64(stripes))
 }
 
+// AllStripes returns the numbers of the stripes of a store that has n of them.
+func AllStripes(n int) []int {
+	all := make([]int, n)
+	for i := range all {
+		all[i] = i
+	}
+	return all
+}
+
 // Hash returns the FNV-1a hash of s with a final mixing step, so that keys that differ only
 // in their last byte are also spread evenly. It must never change, because stripes and their
 // assignment to pods depend on it.

@@ -71,10 +71,6 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 func connectReaders(pod *Pod, stripes int, handlers []string) {
 	opts := pod.opts
 	logger := cmp.Or(opts.Logger, slog.Default()).With(slog.String("pod", opts.Name))
-	all := make([]int, stripes)
-	for i := range all {
-		all[i] = i
-	}
 
 	pod.filter = runnable.New(runnable.Config{Name: opts.Name, Queues: opts.Queues, Labels: opts.Labels, Handlers: handlers, Client: pod.client, Logger: logger})
 	pod.store = failover.New(failover.Config{
@@ -89,7 +85,7 @@ func connectReaders(pod *Pod, stripes int, handlers []string) {
 	})
 	pod.finder = finder.New(finder.Config{
 		Client:   pod.client,
-		Stripes:  all,
+		Stripes:  keyspace.AllStripes(stripes),
 		Queues:   opts.Queues,
 		Timeout:  opts.SessionTTL,
 		Sessions: pod.sessions,
@@ -134,7 +130,7 @@ func connectScheduling(pod *Pod, handlers map[string]runner.Handler) {
 		Member:  pod.groups.member,
 		Stripes: len(lanes.Stripes),
 		Queues:  opts.Queues,
-		Lanes:   pod.feed,
+		Lanes:   pod.feed.Chooser(),
 		Rand:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		IdleHelper: func(session string, request *slots.Request) bool {
 			job := pod.jobs[keyspace.JobPrefix+request.Job]

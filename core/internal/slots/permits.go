@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 )
 
-// Lanes is what the table needs from the task dispatcher to manage the permits of a queue.
+// Lanes is what the table needs from the dispatcher's [lane.Chooser] to manage a queue's permits.
 type Lanes interface {
 	Permits(queue string) *lane.Permits
 	TopPriority(queue string) (priority int, waiting bool)

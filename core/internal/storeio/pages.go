@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
@@ -25,10 +26,7 @@ func ListPages(ctx context.Context, list ReadFunc[storetype.ListQuery, storetype
 // IndexPages returns an iterator over the pages of a due-index query for all stripes. A zero q.From
 // or q.To leaves that end of the range open.
 func IndexPages(ctx context.Context, store Store, stripes int, q storetype.DueQuery) iter.Seq2[[]storetype.Record, error] {
-	q.Stripes = make([]int, stripes)
-	for i := range q.Stripes {
-		q.Stripes[i] = i
-	}
+	q.Stripes = keyspace.AllStripes(stripes)
 	if q.From.IsZero() {
 		q.From = time.Unix(0, 0).UTC()
 	}

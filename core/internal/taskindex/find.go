@@ -109,7 +109,7 @@ func (x *Index) rangesOf(search *Search) []storetype.DueQuery {
 	if search.Exhaustive {
 		return rangesOfRetries(search)
 	}
-	lanes := lane.Query(lane.FirstPlainLine.Start(), lane.EndOfLines.Start())
+	lanes := linesFrom(lane.FirstPlainLine)
 	end := clock.MaxInstant
 	switch search.State { //nolint:exhaustive // the other states can be anywhere
 	case Failed:
@@ -145,7 +145,7 @@ func (x *Index) skipInLine(q *storetype.DueQuery, page []storetype.Record, searc
 	last := &page[len(page)-1]
 	position := clock.FromTime(last.Due)
 	line := lane.LineAt(position)
-	if lane.LineAt(clock.FromTime(page[len(page)/2].Due)) != line {
+	if lineOf(&page[len(page)/2]) != line {
 		return
 	}
 

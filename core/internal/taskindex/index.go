@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -34,10 +35,7 @@ func Open(ctx context.Context, client *storeio.Client, now clock.Micros) (*Index
 	if err != nil {
 		return nil, err
 	}
-	x := &Index{client: client, now: now, stripes: make([]int, n)}
-	for i := range x.stripes {
-		x.stripes[i] = i
-	}
+	x := &Index{client: client, now: now, stripes: keyspace.AllStripes(n)}
 	x.counter, _ = client.Store.(fastCounter)
 	return x, nil
 }

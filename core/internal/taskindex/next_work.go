@@ -29,7 +29,7 @@ func (x *Index) NextWork(ctx context.Context, soon clock.Micros) (clock.Micros, 
 
 	opensAt := map[lane.ID]clock.Micros{}
 	throttled := map[string]bool{}
-	query := lane.Query(lane.FirstPlainLine.Start(), lane.EndOfLines.Start())
+	query := linesFrom(lane.FirstPlainLine)
 	query.Limit = nextWorkPage
 	for page, err := range x.client.IndexPages(ctx, query) {
 		if err != nil {

@@ -16,7 +16,7 @@ func rangesOfRetries(search *Search) []storetype.DueQuery {
 		ranges = append(ranges, between(queue, 0, clock.MaxInstant))
 	}
 	if search.Group == "" {
-		return append(ranges, lane.Query(lane.FirstPlainLine.Start(), lane.EndOfLines.Start()))
+		return append(ranges, linesFrom(lane.FirstPlainLine))
 	}
 	return append(ranges, linesOfGroup(search.Group, search.Queues)...)
 }
