@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/core/internal/lazymap"
 )
 
 // Alarms holds at most one monotonic time for each item. The zero value is ready to use.
@@ -66,10 +68,7 @@ func (h *alarmHeap[T]) Swap(i, j int) {
 
 func (h *alarmHeap[T]) Push(value any) {
 	added, _ := value.(alarm[T])
-	if h.index == nil {
-		h.index = map[T]int{}
-	}
-	h.index[added.item] = len(h.queue)
+	h.index = lazymap.Set(h.index, added.item, len(h.queue))
 	h.queue = append(h.queue, added)
 }
 

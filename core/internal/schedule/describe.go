@@ -47,15 +47,7 @@ func (s Schedule) Words() string {
 // inverted: Etc/GMT+5 is five hours behind UTC.
 func describeZone(zone string) string {
 	if hours, ok := strings.CutPrefix(zone, "Etc/GMT"); ok && len(hours) > 1 {
-		return zone + " (UTC" + strings.Map(func(r rune) rune {
-			switch r {
-			case '+':
-				return '-'
-			case '-':
-				return '+'
-			}
-			return r
-		}, hours) + ")"
+		return zone + " (UTC" + strings.NewReplacer("+", "-", "-", "+").Replace(hours) + ")"
 	}
 	return zone
 }

@@ -30,13 +30,11 @@ func MergeDays(days []DayRange) (ExcludedDates, error) {
 	}
 	sorted := slices.SortedFunc(slices.Values(days), func(a, b DayRange) int { return cmp.Compare(a.Day, b.Day) })
 	var b []byte
-	n := 0
 	first := Day(0)
 	last := Day(-1)
 	add := func() {
 		if last >= first {
 			b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(first)), uint32(last))
-			n++
 		}
 	}
 	for _, o := range sorted {
@@ -47,7 +45,7 @@ func MergeDays(days []DayRange) (ExcludedDates, error) {
 		last = max(last, o.Day, o.Last)
 	}
 	add()
-	if n > maxRanges {
+	if n := len(b) / 8; n > maxRanges {
 		return ExcludedDates{}, &storetype.FieldError{
 			Field:   "days_off",
 			Problem: fmt.Sprintf("the calendars contain %d separate dates or ranges in total", n),

@@ -30,15 +30,15 @@ func OutputKey(job string, token uint64) string {
 // ParseOutputKey is the inverse of OutputKey.
 func ParseOutputKey(key string) (job string, token uint64, err error) {
 	rest, ok := strings.CutPrefix(key, keyspace.OutputPrefix)
-	at := strings.LastIndexByte(rest, '/')
-	if !ok || at < 0 {
+	job, number, found := strings.CutLast(rest, "/")
+	if !ok || !found {
 		return "", 0, fmt.Errorf("%q is not the key of a run's output record", key)
 	}
-	token, err = strconv.ParseUint(rest[at+1:], 10, 64)
+	token, err = strconv.ParseUint(number, 10, 64)
 	if err != nil {
 		return "", 0, fmt.Errorf("%q is not the key of a run's output record: %w", key, err)
 	}
-	return rest[:at], token, nil
+	return job, token, nil
 }
 
 // outputHeader is stored in the State of an output record. The output text is stored unencoded in

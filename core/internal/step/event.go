@@ -1,6 +1,7 @@
 package step
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -213,9 +214,4 @@ func (o *EndedRun) hasDetails() bool {
 }
 
 // SpecOr returns the new definition, or old if the step did not change the definition.
-func (effects *Effects) SpecOr(old *jobdef.Spec) *jobdef.Spec {
-	if effects.Spec != nil {
-		return effects.Spec
-	}
-	return old
-}
+func (effects *Effects) SpecOr(old *jobdef.Spec) *jobdef.Spec { return cmp.Or(effects.Spec, old) }

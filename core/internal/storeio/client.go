@@ -3,6 +3,7 @@ package storeio
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -101,11 +102,7 @@ var errSharedBatch = errors.New("the batch had several operations")
 
 func (c *Client) sendPings(ctx context.Context, pings []struct{}) ([]*Stamp, error) {
 	stamp, err := c.SendEmpty(ctx)
-	stamps := make([]*Stamp, len(pings))
-	for i := range stamps {
-		stamps[i] = stamp
-	}
-	return stamps, err
+	return slices.Repeat([]*Stamp{stamp}, len(pings)), err
 }
 
 func (c *Client) sendReads(ctx context.Context, keys []string) ([]storetype.Record, error) {

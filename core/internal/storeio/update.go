@@ -100,8 +100,8 @@ func (c *Conn) Update(ctx context.Context, u Update) error {
 // Written reports whether an update that returned err is known to have made all of its writes. An
 // update can fail after them, because it must confirm that a migration will find a new record.
 func Written(err error) bool {
-	var unconfirmed *unconfirmedError
-	return err == nil || errors.As(err, &unconfirmed)
+	_, unconfirmed := errors.AsType[*unconfirmedError](err)
+	return err == nil || unconfirmed
 }
 
 // An unconfirmedError is the error of an update that has failed after its last write.

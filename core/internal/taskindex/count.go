@@ -3,6 +3,7 @@ package taskindex
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
@@ -42,10 +43,7 @@ const confidence = 2.58
 
 // Margin returns how far any one count of ByState may be off. It is 0 if no sample was needed.
 func (c *Counts) Margin() int {
-	worst := 0.0
-	for _, v := range c.variance {
-		worst = max(worst, v)
-	}
+	worst := slices.Max(c.variance[:])
 	return int(math.Ceil(max(confidence*math.Sqrt(worst), c.unseen)))
 }
 
