@@ -120,8 +120,6 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 	if err := json.Unmarshal(b, &e); err != nil {
 		return Outcome{}, false, fmt.Errorf("cannot decode a run's outcome: %w", err)
 	}
-	var kind OutcomeKind
-	var cause Cause
 	var at clock.InstantReader
 	o = Outcome{
 		Job: e.Job, Fire: at.Read("fire", e.Fire),
@@ -143,14 +141,12 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 		Params:  e.Params,
 	}
 	attempts, err := attemptsFromJSON(e.Attempts)
-	kindErr := kind.UnmarshalText([]byte(e.Kind))
-	causeErr := cause.UnmarshalText([]byte(e.Cause))
+	kindErr := o.Kind.UnmarshalText([]byte(e.Kind))
+	causeErr := o.Cause.UnmarshalText([]byte(e.Cause))
 	work, workErr := ParseWork([]byte(cmp.Or(e.Work, RegularWork.String())))
 	if err := errors.Join(err, at.Err, kindErr, causeErr, workErr); err != nil {
 		return Outcome{}, false, fmt.Errorf("cannot decode an outcome of job %q: %w", e.Job, err)
 	}
-	o.Kind = kind
-	o.Cause = cause
 	o.Work = work
 	o.Attempts = attempts
 	return o, e.Truncated, nil

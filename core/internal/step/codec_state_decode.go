@@ -59,7 +59,7 @@ func decodeJSONState(b []byte) (State, error) {
 	d.End()
 
 	for i := range d.attempts {
-		d.attempts[i].attach(state.Runs)
+		d.attempts[i].attach(&state)
 	}
 	for i := range d.origins {
 		d.origins[i].attach(state.Runs)
@@ -182,40 +182,36 @@ func (d *decoder) detachedField(state *State, name []byte) {
 }
 
 func (d *decoder) run() Run {
-	var r Run
+	var run Run
 	for n := 0; d.Item(n, '{', '}'); n++ {
 		name := d.Key()
-		d.runField(&r, name)
+		switch string(name) {
+		case "f":
+			run.Fire = d.instant()
+		case "n":
+			run.Nominal = d.instant()
+		case "a":
+			run.Attempt = d.Int(maxAttempt)
+		case "k":
+			run.Takeovers = d.Int(maxStoredCount)
+		case "c":
+			run.Cause = Cause(d.Uint(uint64(CauseBackfill)))
+		case "id":
+			run.Claim = d.Text()
+		case "t":
+			run.Token = d.Uint(math.MaxUint64)
+		case "at":
+			run.At = d.instant()
+		case "d":
+			run.Due = d.instant()
+		case "x":
+			run.Cancel = d.Text()
+		default:
+			d.Raw()
+		}
 		d.Within(name)
 	}
-	return r
-}
-
-func (d *decoder) runField(run *Run, name []byte) {
-	switch string(name) {
-	case "f":
-		run.Fire = d.instant()
-	case "n":
-		run.Nominal = d.instant()
-	case "a":
-		run.Attempt = d.Int(maxAttempt)
-	case "k":
-		run.Takeovers = d.Int(maxStoredCount)
-	case "c":
-		run.Cause = Cause(d.Uint(uint64(CauseBackfill)))
-	case "id":
-		run.Claim = d.Text()
-	case "t":
-		run.Token = d.Uint(math.MaxUint64)
-	case "at":
-		run.At = d.instant()
-	case "d":
-		run.Due = d.instant()
-	case "x":
-		run.Cancel = d.Text()
-	default:
-		d.Raw()
-	}
+	return run
 }
 
 func (d *decoder) backfill() BackfillRange {
@@ -379,48 +375,41 @@ type runAttempt struct {
 }
 
 // attach adds the attempt to its run. It drops the attempt if the state no longer has that run.
-func (t *runAttempt) attach(runs []Run) {
-	for i := range runs {
-		if r := &runs[i]; r.Fire == t.fire {
-			r.PastAttempts = append(r.PastAttempts, t.PastAttempt)
-			return
-		}
+func (t *runAttempt) attach(state *State) {
+	if r := state.find(t.fire); r != nil {
+		r.PastAttempts = append(r.PastAttempts, t.PastAttempt)
 	}
 }
 
 func (d *decoder) attempt() runAttempt {
-	var t runAttempt
+	var attempt runAttempt
 	for n := 0; d.Item(n, '{', '}'); n++ {
 		name := d.Key()
-		d.attemptField(&t, name)
+		switch string(name) {
+		case "f":
+			attempt.fire = d.instant()
+		case "a":
+			attempt.Attempt = d.Int(maxStoredCount)
+		case "k":
+			attempt.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap)))
+		case "s":
+			attempt.Session = d.Text()
+		case "b":
+			attempt.Start = d.instant()
+		case "e":
+			attempt.End = d.instant()
+		case "d":
+			attempt.Next = d.instant()
+		case "x":
+			attempt.Error = d.Text()
+		case "o":
+			attempt.Output = d.Text()
+		default:
+			d.Raw()
+		}
 		d.Within(name)
 	}
-	return t
-}
-
-func (d *decoder) attemptField(attempt *runAttempt, name []byte) {
-	switch string(name) {
-	case "f":
-		attempt.fire = d.instant()
-	case "a":
-		attempt.Attempt = d.Int(maxStoredCount)
-	case "k":
-		attempt.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap)))
-	case "s":
-		attempt.Session = d.Text()
-	case "b":
-		attempt.Start = d.instant()
-	case "e":
-		attempt.End = d.instant()
-	case "d":
-		attempt.Next = d.instant()
-	case "x":
-		attempt.Error = d.Text()
-	case "o":
-		attempt.Output = d.Text()
-	default:
-		d.Raw()
-	}
+	return attempt
 }
 
 // A runOrigin pairs the fire time of a live run with the upstream run that triggered it. Origins

@@ -58,13 +58,12 @@ func (s *stepper) put(event *Event) bool {
 	var next *jobdef.Spec
 	if exists {
 		next = s.spec.Revise(j, s.nextRev())
+		next.Source = jobsource.Update(s.spec.Source, event.Source.Name)
 	} else {
 		next = jobdef.NewSpec(j, s.nextRev())
+		next.Source = event.Source.Name
 	}
-	next.Source, next.RemovedAt = event.Source.Name, event.Source.RemovedAt
-	if exists {
-		next.Source = jobsource.Update(s.spec.Source, next.Source)
-	}
+	next.RemovedAt = event.Source.RemovedAt
 	next.Expires = true
 	next.KeyFire = s.inheritedKeyFire(next)
 	return s.define(next, event)

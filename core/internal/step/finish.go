@@ -13,7 +13,7 @@ import (
 // record, which shows that no other pod has taken over the run. It is also accepted if the run was
 // recorded as lost and was not run again. Any other result is added to effects.Refused.
 func (s *stepper) finish(event *Event) {
-	i := s.claimIndex(event.Claim)
+	i := s.state.claimIndex(event.Claim)
 	if i < 0 {
 		if !s.correctLostOutcome(event) {
 			s.effects.Refused = append(s.effects.Refused, *event)

@@ -67,7 +67,7 @@ func (s *stepper) abandoned(run *Run) bool {
 // returnRun releases the claim on a run that its pod has not started. Another pod can then claim
 // the run with the same attempt number.
 func (s *stepper) returnRun(claim string) {
-	i := s.claimIndex(claim)
+	i := s.state.claimIndex(claim)
 	if i < 0 {
 		return
 	}
@@ -120,7 +120,7 @@ func (s *stepper) recover(i int, why string, known *RunResult) {
 // that session. This is safe because a takeover by another pod would have removed the claim from
 // the record.
 func (s *stepper) renewClaim(claim string) {
-	i := s.claimIndex(claim)
+	i := s.state.claimIndex(claim)
 	if i < 0 || simswitch.BreakNoRenewal {
 		return
 	}

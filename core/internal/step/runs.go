@@ -145,6 +145,3 @@ func (s *stepper) waitsForOthers(run *Run) bool {
 		return !other.Fresh() || run.Manual() && other.queuedScheduled() && other.DueAt(s.spec) <= run.Fire
 	})
 }
-
-// claimIndex returns the index of the run with the given original claim ID, or -1 if there is none.
-func (s *stepper) claimIndex(claim string) int { return s.state.claimIndex(claim) }

@@ -164,7 +164,7 @@ func (s *stepper) applyEvent(event *Event) bool {
 	case EventClaimRenewed:
 		s.renewClaim(event.Claim)
 	case EventReleased:
-		if i := s.claimIndex(event.Claim); i >= 0 {
+		if i := s.state.claimIndex(event.Claim); i >= 0 {
 			s.recover(i, "its pod stopped", &event.RunResult)
 		}
 	case EventReturned:
