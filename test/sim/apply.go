@@ -5,6 +5,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
@@ -62,11 +63,8 @@ func (c *conn) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
 
 // unknown returns n results with core.ErrUncertain, which is what a client gets when it times out.
 func unknown(n int) core.Applied {
-	a := core.Applied{Results: make([]core.Result, n)}
-	for i := range a.Results {
-		a.Results[i].Err = fmt.Errorf("apply: %w", core.ErrUncertain)
-	}
-	return a
+	uncertain := core.Result{Err: fmt.Errorf("apply: %w", core.ErrUncertain)}
+	return core.Applied{Results: slices.Repeat([]core.Result{uncertain}, n)}
 }
 
 // firstSent returns, for each operation, the time at which this client first sent an identical

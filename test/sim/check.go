@@ -211,13 +211,15 @@ func (x *activeRun) claimed() bool {
 	return slices.ContainsFunc(x.watch.state.Runs, func(r core.SimRun) bool { return r.Claim != "" && r.Token == x.run.Token })
 }
 
-// mayAct reports whether the handler's context is still live. It returns false if the pod is dead,
-// frozen, or was resumed too recently to have noticed a lost session.
-func (x *activeRun) mayAct() bool {
-	x.pod.mu.Lock()
-	ok := !x.pod.killed && x.pod.frozen == nil && time.Since(x.pod.thawed) > 1100*time.Millisecond
-	x.pod.mu.Unlock()
-	return ok && x.ctx.Err() == nil
+// mayAct reports whether the handler's context is still live on a responsive pod.
+func (x *activeRun) mayAct() bool { return x.pod.responsive() && x.ctx.Err() == nil }
+
+// responsive returns false if the pod is dead, frozen, or was resumed too recently to have noticed
+// a lost session.
+func (p *pod) responsive() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.killed && p.frozen == nil && time.Since(p.thawed) > 1100*time.Millisecond
 }
 
 // started records and checks the start of a handler.
@@ -343,12 +345,7 @@ func (c *checker) locked(p *pod, l *core.Lock) *holder {
 	return h
 }
 
-func (h *holder) mayAct() bool {
-	h.pod.mu.Lock()
-	ok := !h.pod.killed && h.pod.frozen == nil && time.Since(h.pod.thawed) > 1100*time.Millisecond
-	h.pod.mu.Unlock()
-	return ok && h.lock.Context().Err() == nil
-}
+func (h *holder) mayAct() bool { return h.pod.responsive() && h.lock.Context().Err() == nil }
 
 func (c *checker) unlocks(h *holder) {
 	c.mu.Lock()

@@ -20,10 +20,8 @@ func (s *transition) checkEveryPod() {
 	if s.j.job.EveryPod == "" || i < 0 || s.c.since.IsZero() || time.Now().Before(s.c.since) {
 		return
 	}
-	select {
-	case <-s.c.w.stop: // all pods are draining
+	if isClosed(s.c.w.stop) { // all pods are draining
 		return
-	default:
 	}
 	s.c.tot.Everywhere++
 	has := map[string]bool{}

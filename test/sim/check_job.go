@@ -319,7 +319,7 @@ func (s *transition) checkDecided() {
 	manual := 0
 	for i := range s.new.Runs {
 		r := &s.new.Runs[i]
-		if (manualCause(r.Cause) || madeForPod(r.Fire)) && !slices.ContainsFunc(s.old.Runs, func(o core.SimRun) bool { return o.Fire.Equal(r.Fire) }) {
+		if (manualCause(r.Cause) || madeForPod(r.Fire)) && find(s.old.Runs, r.Fire) == nil {
 			manual++
 		}
 	}
@@ -373,10 +373,7 @@ func manualCause(c core.Cause) bool { return c == core.CauseManual || c == core.
 
 // checkSkipped checks that the cursor did not pass a fire time without recording a decision for it.
 func (s *transition) checkSkipped() {
-	from := s.old.Cursor
-	if next := s.new.Last.Add(time.Millisecond); next.After(from) {
-		from = next
-	}
+	from := laterOf(s.old.Cursor, s.new.Last.Add(time.Millisecond))
 	if s.new.Rev == s.old.Rev && s.new.Mode == "enabled" {
 		to := s.new.Cursor.Add(-time.Millisecond)
 		if s.new.Cursor.IsZero() {
@@ -454,9 +451,7 @@ func (s *transition) checkRestart() {
 	if s.catchesUp() && !s.adopts() && s.j.plan.At == 0 && s.old.Cursor.Before(from) {
 		from = s.old.Cursor
 	}
-	if next := s.new.Last.Add(time.Millisecond); next.After(from) {
-		from = next
-	}
+	from = laterOf(from, s.new.Last.Add(time.Millisecond))
 	if s.new.Cursor.IsZero() {
 		return
 	}

@@ -68,9 +68,7 @@ func (s *transition) trackDeliveries(to *jobWatch) {
 		whole := e.AllPods || !s.j.everyPod
 		owed := visible && e.Kind == core.Succeeded && whole
 		watch.unused = append(watch.unused, upstreamSuccess{job: s.j.id, entry: e.ID, nominal: nominal, committed: time.Now(), owed: owed, backfill: e.Backfill})
-		if nominal.After(watch.newest) {
-			watch.newest = nominal
-		}
+		watch.newest = laterOf(watch.newest, nominal)
 	}
 	for i := range watch.unused {
 		if u := &watch.unused[i]; u.job == s.j.id && !pending(s.new.Outbox, u.entry) {

@@ -130,6 +130,14 @@ func (w *world) spares(p *pod, what string) bool {
 	return sound < 2*odd+1
 }
 
+// setCut partitions the client from the server, or ends the partition.
+func (c *conn) setCut(cut bool) {
+	c.mu.Lock()
+	c.cut = cut
+	c.mu.Unlock()
+	c.woken()
+}
+
 // woken records that the client may have missed heartbeats until now.
 func (c *conn) woken() {
 	c.mu.Lock()
@@ -205,10 +213,8 @@ func (w *world) named(by string, ev *core.Event) {
 	}
 	text := strings.TrimPrefix(ev.Err.Error(), "the clock of pod ")
 	of, _, _ := strings.Cut(text, " ")
-	select {
-	case <-w.stop: // pods exit one by one, so the median is meaningless
+	if isClosed(w.stop) { // pods exit one by one, so the median is meaningless
 		return
-	default:
 	}
 	w.mu.Lock()
 	w.clockWarnings[clockWarning{by, of}]++

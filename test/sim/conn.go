@@ -74,7 +74,8 @@ type faults struct {
 	DropReads float64       // a read fails
 }
 
-func (w *world) connect(name string, gate func()) *conn { return w.connectAt(name, gate, nil) }
+// connect connects a client that is never frozen.
+func (w *world) connect(name string) *conn { return w.connectAt(name, func() {}, nil) }
 
 // connectAt connects a client. In a Raft simulation, it starts a member at site s if s is not nil.
 func (w *world) connectAt(name string, gate func(), s *site) *conn {
@@ -172,10 +173,8 @@ func (c *conn) wait(ctx context.Context, act string, d time.Duration) error {
 // ctx has ended.
 func (c *conn) enter(ctx context.Context, act string) error {
 	c.gate()
-	select {
-	case <-c.closed:
+	if isClosed(c.closed) {
 		return fmt.Errorf("%s: %w", act, core.ErrClosed)
-	default:
 	}
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s: %w", act, err)

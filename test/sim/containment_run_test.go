@@ -86,7 +86,7 @@ func (r *workloadRun) simulate(done func(*workloadRun) bool) {
 	w.server.onCommit = func(*change) {}
 	r.world = w
 	r.start = time.Now().Add(2 * time.Second) // the pods need this time to form a cluster
-	client, err := core.New(w.connect("client", func() {}), nil)
+	client, err := core.New(w.connect("client"), nil)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func (r *workloadRun) crash(pod string) {
 // supervise runs a pod, and restarts it a second after each crash.
 func (r *workloadRun) supervise(ctx context.Context, name string) {
 	for ctx.Err() == nil {
-		store := r.world.connect(name, func() {})
+		store := r.world.connect(name)
 		s, err := core.New(store, &core.Options{Name: name, Concurrency: r.workers, SessionTTL: r.world.TTL, OnEvent: r.observeLoss})
 		if err != nil {
 			r.t.Error(err)

@@ -196,10 +196,3 @@ func (m *dispatchModel) inFlight() time.Duration {
 	}
 	return bound
 }
-
-func laterOf(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}

@@ -29,7 +29,7 @@ type replicaConn struct {
 }
 
 func (d *dispatchSim) connect(name string) *replicaConn {
-	c := &replicaConn{conn: d.w.connect(name, func() {}), config: d.dispatchConfig}
+	c := &replicaConn{conn: d.w.connect(name), config: d.dispatchConfig}
 	c.Records = c
 	c.readTime = func() time.Time { return c.advance(time.Now().Add(-c.within(d.replicaLag))) }
 	return c

@@ -86,10 +86,7 @@ func (n *nemesis) replace(i int, d time.Duration) {
 // cut disconnects a pod from the network for d.
 func (n *nemesis) cut(p *pod, d time.Duration) {
 	set := func(v bool) {
-		p.conn.mu.Lock()
-		p.conn.cut = v
-		p.conn.mu.Unlock()
-		p.conn.woken()
+		p.conn.setCut(v)
 		n.w.noteFault("%s: partitioned %v", p.name, v)
 	}
 	undo := n.w.isolate(p)

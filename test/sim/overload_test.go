@@ -79,7 +79,7 @@ func newOverload(t *testing.T, seed uint64) *overload {
 	w.calm.Store(true)
 	o := &overload{t: t, w: w, rand: w.fork(), enqueued: map[string]int{}}
 	var err error
-	o.client, err = core.New(w.connect("client", func() {}), nil)
+	o.client, err = core.New(w.connect("client"), nil)
 	o.must(err)
 	return o
 }
@@ -160,7 +160,7 @@ func (o *overload) enqueue(n int, series string, task core.Task) {
 }
 
 func (o *overload) startPod(ctx context.Context, pod int) *conn {
-	store := o.w.connect(strconv.Itoa(pod), func() {})
+	store := o.w.connect(strconv.Itoa(pod))
 	s, err := core.New(&handoverRecorder{conn: store, overload: o, pod: pod, full: map[string]bool{}}, &core.Options{
 		Name:         strconv.Itoa(pod),
 		Concurrency:  overloadWorkers,

@@ -235,15 +235,9 @@ func (w *world) runPods(ctx context.Context) {
 
 // healAll resumes all frozen pods and ends all network faults.
 func (w *world) healAll() {
-	w.mu.Lock()
-	pods := append([]*pod(nil), w.pods...)
-	w.mu.Unlock()
-	for _, p := range pods {
+	for _, p := range w.everyPod() {
 		p.thaw()
-		p.conn.mu.Lock()
-		p.conn.cut = false
-		p.conn.mu.Unlock()
-		p.conn.woken()
+		p.conn.setCut(false)
 	}
 	if w.raft != nil {
 		w.raft.net.heal()
@@ -253,10 +247,7 @@ func (w *world) healAll() {
 // endPods drains the remaining pods, or kills them if a check has failed.
 func (w *world) endPods() {
 	w.healAll()
-	w.mu.Lock()
-	pods := append([]*pod(nil), w.pods...)
-	w.mu.Unlock()
-	for _, p := range pods {
+	for _, p := range w.everyPod() {
 		if w.violated() {
 			p.kill()
 		}

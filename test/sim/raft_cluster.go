@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync"
@@ -64,7 +65,7 @@ func newCluster(ctx context.Context, w *world) *cluster {
 }
 
 // drawOffset returns a random clock offset for a member.
-func (w *world) drawOffset(r interface{ Int64N(n int64) int64 }) time.Duration {
+func (w *world) drawOffset(r *rand.Rand) time.Duration {
 	return time.Duration(r.Int64N(2*int64(w.Offset)+1)) - w.Offset
 }
 
@@ -121,13 +122,11 @@ func (c *cluster) connect(own *conn, s *site) {
 func (c *cluster) open(rc *raftConn) {
 	ctx, cancel := context.WithCancel(c.life)
 	defer cancel()
-	stop := make(chan struct{})
-	defer close(stop)
 	go func() {
 		select {
 		case <-rc.closed:
 			cancel()
-		case <-stop:
+		case <-ctx.Done():
 		}
 	}()
 	if rc.site != nil {
@@ -149,10 +148,8 @@ func (c *cluster) open(rc *raftConn) {
 	rc.store = store
 	close(rc.open)
 	c.w.noteFault("%s is open", rc.name)
-	select {
-	case <-rc.closed:
+	if isClosed(rc.closed) {
 		rc.end(true)
-	default:
 	}
 }
 
@@ -182,11 +179,9 @@ func (c *cluster) settings(rc *raftConn) raft.Settings {
 // countSnapshot counts a snapshot that a member received from the leader. It ignores the member's
 // own snapshot, which is restored at startup.
 func (c *cluster) countSnapshot(rc *raftConn) {
-	select {
-	case <-rc.open:
+	if isClosed(rc.open) {
 		c.w.count.installs.Add(1)
 		c.w.note("", "%s gets a snapshot", rc.name)
-	default:
 	}
 }
 
@@ -227,9 +222,7 @@ func (c *conn) leave() {
 	if rc.cluster.ending() {
 		_ = rc.Close()
 	}
-	select {
-	case <-rc.open:
-	default:
+	if !isClosed(rc.open) {
 		_ = rc.Close() // cluster.open frees the site
 		return
 	}
@@ -238,14 +231,7 @@ func (c *conn) leave() {
 }
 
 // ending reports whether the simulation is ending. Members then skip the graceful shutdown.
-func (c *cluster) ending() bool {
-	select {
-	case <-c.w.stop:
-		return true
-	default:
-		return c.w.violated()
-	}
-}
+func (c *cluster) ending() bool { return isClosed(c.w.stop) || c.w.violated() }
 
 // close stops all remaining members and clients.
 func (c *cluster) close() {

@@ -36,10 +36,8 @@ func (c *raftConn) Close() error {
 		close(c.closed)
 		close(c.host.dead)
 		c.cluster.net.kill(c.host.name)
-		select {
-		case <-c.open:
+		if isClosed(c.open) { // otherwise cluster.open notices that the connection is closed
 			c.cluster.w.life.Go(func() { c.end(true) })
-		default: // cluster.open notices that the connection is closed
 		}
 	})
 	return nil
@@ -91,24 +89,22 @@ func (c *raftConn) Apply(ctx context.Context, ops []core.Op) (core.Applied, erro
 
 // Get implements [core.Store].
 func (c *raftConn) Get(ctx context.Context, q core.GetQuery) ([]core.Record, error) {
-	defer c.gate()
-	if err := c.begin(ctx, "get"); err != nil {
-		return nil, err
-	}
-	began, own := time.Now(), c.known()
-	recs, err := c.store.Get(ctx, q)
-	c.check(recs, own, began)
-	return recs, err
+	return c.checkedRead(ctx, "get", func() ([]core.Record, error) { return c.store.Get(ctx, q) })
 }
 
 // Due implements [core.Store].
 func (c *raftConn) Due(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
+	return c.checkedRead(ctx, "due", func() ([]core.Record, error) { return c.store.Due(ctx, q) })
+}
+
+// checkedRead runs a query once the store is open, and checks the records that it returns.
+func (c *raftConn) checkedRead(ctx context.Context, act string, query func() ([]core.Record, error)) ([]core.Record, error) {
 	defer c.gate()
-	if err := c.begin(ctx, "due"); err != nil {
+	if err := c.begin(ctx, act); err != nil {
 		return nil, err
 	}
 	began, own := time.Now(), c.known()
-	recs, err := c.store.Due(ctx, q)
+	recs, err := query()
 	c.check(recs, own, began)
 	return recs, err
 }

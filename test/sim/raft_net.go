@@ -145,26 +145,20 @@ func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		held, changed := h.held(h.name, addr) || h.held(addr, h.name), h.changed
 		trip := h.delay(h.name, addr) + h.delay(addr, h.name)
 		h.mu.Unlock()
+		var arrives <-chan time.Time
 		if !held {
+			arrives = time.After(trip)
 			changed = nil
-		}
-		t := time.NewTimer(trip)
-		arrives := t.C
-		if held {
-			arrives = nil
 		}
 		select {
 		case <-arrives:
 			return h.connect(addr)
 		case <-changed:
 		case <-h.dead:
-			t.Stop()
 			return nil, fmt.Errorf("dial %s: %w", addr, syscall.ENETDOWN)
 		case <-ctx.Done():
-			t.Stop()
 			return nil, fmt.Errorf("dial %s: %w", addr, ctx.Err())
 		}
-		t.Stop()
 	}
 }
 
@@ -173,12 +167,7 @@ func (h *host) connect(addr string) (net.Conn, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	l := h.listeners[addr]
-	select {
-	case <-h.dead:
-		l = nil
-	default:
-	}
-	if l == nil {
+	if l == nil || isClosed(h.dead) {
 		return nil, fmt.Errorf("dial %s: %w", addr, syscall.ECONNREFUSED)
 	}
 	near := &netEnd{network: h.network, local: h.name, remote: addr, wake: make(chan struct{})}
@@ -198,15 +187,13 @@ type listener struct {
 	name    string
 	conns   chan net.Conn
 	closed  chan struct{}
-	gone    bool
 }
 
 // close removes the listener from the network. The caller holds the network's lock.
 func (l *listener) close() {
-	if l.gone {
+	if isClosed(l.closed) {
 		return
 	}
-	l.gone = true
 	close(l.closed)
 	delete(l.network.listeners, l.name)
 }

@@ -61,20 +61,15 @@ func (e *netEnd) Read(p []byte) (int, error) {
 		if n > 0 || err != nil {
 			return n, err
 		}
-		if wait < 0 {
-			select {
-			case <-wake:
-			case <-changed:
-			}
-			continue
+		var timeout <-chan time.Time
+		if wait >= 0 {
+			timeout = time.After(wait)
 		}
-		t := time.NewTimer(wait)
 		select {
 		case <-wake:
 		case <-changed:
-		case <-t.C:
+		case <-timeout:
 		}
-		t.Stop()
 	}
 }
 
@@ -141,12 +136,8 @@ func (e *netEnd) Write(p []byte) (int, error) {
 // send queues a segment for the peer. The caller holds the lock.
 func (e *netEnd) send(data []byte) {
 	to := e.peer
-	at := time.Now().Add(e.network.delay(e.local, e.remote))
-	if at.Before(to.last) {
-		at = to.last
-	}
-	to.last = at
-	to.arriving = append(to.arriving, segment{at, data})
+	to.last = laterOf(time.Now().Add(e.network.delay(e.local, e.remote)), to.last)
+	to.arriving = append(to.arriving, segment{to.last, data})
 	to.notify()
 }
 

@@ -83,9 +83,7 @@ func (s *server) slot(n float64) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if s.busy.Before(now) {
-		s.busy = now
-	}
+	s.busy = laterOf(s.busy, now)
 	if s.rate > 0 {
 		s.busy = s.busy.Add(time.Duration(n / s.rate * float64(time.Second)))
 	}
@@ -96,9 +94,7 @@ func (s *server) slot(n float64) time.Duration {
 func (s *server) stall(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t := time.Now().Add(d); s.busy.Before(t) {
-		s.busy = t
-	}
+	s.busy = laterOf(s.busy, time.Now().Add(d))
 }
 
 // newest returns the current version of the record.

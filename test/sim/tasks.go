@@ -59,10 +59,7 @@ func (p *user) scheduler() *core.Scheduler {
 }
 
 func (w *world) livePods() []*pod {
-	w.mu.Lock()
-	pods := slices.Clone(w.pods)
-	w.mu.Unlock()
-	return slices.DeleteFunc(pods, func(p *pod) bool { return !p.alive() })
+	return slices.DeleteFunc(w.everyPod(), func(p *pod) bool { return !p.alive() })
 }
 
 // drawTask returns a random task.

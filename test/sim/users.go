@@ -21,12 +21,18 @@ type user struct {
 	timing *rand.Rand // source of the choices that Shape.Timing adds; nil without them
 }
 
-// putJobs creates the jobs and lets simulated users change them until the faults end.
-func (w *world) putJobs(ctx context.Context) {
-	c, err := core.New(w.connect("client", func() {}).front, &core.Options{Name: "client", SessionTTL: w.TTL})
+// newClient returns a scheduler that has its own connection and does not run as a pod.
+func (w *world) newClient(name string) *core.Scheduler {
+	c, err := core.New(w.connect(name).front, &core.Options{Name: name, SessionTTL: w.TTL})
 	if err != nil {
 		panic(err)
 	}
+	return c
+}
+
+// putJobs creates the jobs and lets simulated users change them until the faults end.
+func (w *world) putJobs(ctx context.Context) {
+	c := w.newClient("client")
 	p := &user{w: w, c: c, r: w.fork()}
 	if w.Timing {
 		p.timing = rand.New(rand.NewPCG(w.opts.Seed, timingStream))
@@ -74,11 +80,7 @@ func (w *world) probe(i int) core.Job {
 
 // putWithRetry stores the jobs, retrying until it succeeds or the simulation ends.
 func (p *user) putWithRetry(ctx context.Context, j ...core.Job) {
-	for {
-		err := p.put(ctx, j)
-		if err == nil || !p.w.pause(100*time.Millisecond) {
-			return
-		}
+	for p.put(ctx, j) != nil && p.w.pause(100*time.Millisecond) {
 	}
 }
 
@@ -255,13 +257,11 @@ func (p *pod) lockLoop(ctx context.Context) {
 		}
 		p.w.count.locks.Add(1)
 		h := p.w.check.locked(p, l)
-		t := time.NewTimer(time.Duration(r.IntN(1500)) * time.Millisecond)
 		select {
-		case <-t.C:
+		case <-time.After(time.Duration(r.IntN(1500)) * time.Millisecond):
 		case <-l.Context().Done():
 		case <-p.dead:
 		}
-		t.Stop()
 		p.wait()
 		p.w.check.unlocks(h)
 		_ = l.Unlock(ctx)

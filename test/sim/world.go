@@ -73,8 +73,7 @@ type world struct {
 	owners sync.WaitGroup // users who have enqueued a task
 	start  time.Time
 	stop   chan struct{} // closed when a check has failed, or at the end
-	once   sync.Once
-	calm   atomic.Bool // the fault phase has ended
+	calm   atomic.Bool   // the fault phase has ended
 
 	mu            sync.Mutex
 	rand          *rand.Rand
@@ -173,13 +172,24 @@ func (w *world) tail(job string) []event {
 }
 
 // violated reports whether a check has failed.
-func (w *world) violated() bool {
+func (w *world) violated() bool { return isClosed(w.failed) }
+
+// isClosed reports whether a channel that carries no values has been closed.
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-w.failed:
+	case <-c:
 		return true
 	default:
 		return false
 	}
+}
+
+// laterOf returns the later of two times, or a if they are equal.
+func laterOf(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }
 
 // pause sleeps for d and returns true. It returns false early if the simulation ends.
@@ -281,7 +291,7 @@ func (w *world) run(ctx context.Context) {
 	if w.pause(0) {
 		w.finish(ctx)
 	}
-	w.once.Do(func() { close(w.stop) })
+	close(w.stop)
 	w.endPods()
 	if w.raft != nil {
 		w.raft.close()
@@ -298,10 +308,7 @@ func (w *world) settling() time.Duration { return 2*w.TTL + 12*time.Second }
 
 // finish waits for the tasks, pauses all jobs, waits again, and checks that no runs remain.
 func (w *world) finish(ctx context.Context) {
-	c, err := core.New(w.connect("closer", func() {}).front, &core.Options{Name: "closer", SessionTTL: w.TTL})
-	if err != nil {
-		panic(err)
-	}
+	c := w.newClient("closer")
 	if w.Tasks {
 		w.verifyTasks(ctx, c)
 	}
