@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/testutil/readcount"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // A largeStore runs commands against a memory store with one pod, in simulated time.
@@ -76,17 +77,16 @@ func (l *largeStore) add(n int, job core.Job) {
 // run returns a command's exit code, its output and its number of reads.
 func (l *largeStore) run(line string) (code int, out string, reads int64) {
 	var text bytes.Buffer
-	store := &readcount.Store{}
+	var count atomic.Int64
 	code = Main(l.t.Context(), strings.Fields(line), Config{
 		Backends: backend.Openers{"counted": func(context.Context, string) (core.Store, error) {
-			store.Store = l.store.Connect() // a command may close the store and open it again
-			return store, nil
+			return faultstore.CountReads(l.store.Connect(), &count), nil // a command may close the store and open it again
 		}},
 		Stdin: strings.NewReader(""), Stdout: &text, Stderr: &text,
 		Env: func(name string) (string, bool) { return "counted://store", name == cmdutil.EnvBackend },
 	})
 	<-time.After(time.Second) // lets the pod act on the command
-	return code, text.String(), store.Reset()
+	return code, text.String(), count.Load()
 }
 
 // boundedCommands returns command lines that succeed in this order, and that can be repeated.

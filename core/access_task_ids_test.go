@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/testutil/readcount"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 func asTeam(t *testing.T, prefixes ...string) context.Context {
@@ -135,7 +136,8 @@ func TestTeamListsItsTasksWithoutReadingOthers(t *testing.T) {
 	t.Parallel()
 	const others = 200 // in each of four ranges
 	c := clustertest.New(t)
-	store := &readcount.Store{Store: c.Store}
+	var count atomic.Int64
+	store := faultstore.CountReads(c.Store, &count)
 	s, err := core.New(store, nil)
 	c.Must(err)
 	enqueue := func(jobID string) {
@@ -158,11 +160,11 @@ func TestTeamListsItsTasksWithoutReadingOthers(t *testing.T) {
 	}
 
 	billing := asTeam(t, "billing/")
-	store.Reset()
+	count.Store(0)
 	if got := listedIDs(billing, t, s, core.JobQuery{}); !slices.Equal(got, ours) {
 		t.Errorf("got %q, want %q", got, ours)
 	}
-	if reads := store.Reset(); reads > others/2 {
+	if reads := count.Load(); reads > others/2 {
 		t.Errorf("the listing cost %d reads", reads)
 	}
 	for i, after := range ours {

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/testutil/readcount"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // An endpoint fails until it is repaired, and then records the IDs of the tasks of each group.
@@ -117,10 +117,11 @@ func TestBulkRetryDoesNotReadOtherBacklogs(t *testing.T) {
 		c.Enqueue(core.Task{Group: "acme", Ordered: true, Labels: map[string]string{"acts": "fails"}, Retry: core.Retry{Delay: time.Hour}})
 		expectQuick := func(filter core.TaskFilter) {
 			time.Sleep(5 * time.Second)
-			store := &readcount.Store{Store: c.Store.Connect()}
+			var count atomic.Int64
+			store := faultstore.CountReads(c.Store.Connect(), &count)
 			result, err := clientOf(c, store).ChangeTasks(t.Context(), retryNow(filter))
 			c.Must(err)
-			if reads := store.Reset(); result.Tasks != 1 || result.After != "" || reads > backlog/2 {
+			if reads := count.Load(); result.Tasks != 1 || result.After != "" || reads > backlog/2 {
 				t.Errorf("%+v: got %+v after %d reads", filter, result, reads)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
-	"github.com/belfry-io/belfry/internal/testutil/readcount"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 func userID(i int) string { return fmt.Sprintf("user-%06d", i) }
@@ -150,7 +150,8 @@ func TestRelease_CheckReadsDoNotGrow(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"})
-		store := &readcount.Store{Store: r.store}
+		var count atomic.Int64
+		store := faultstore.CountReads(r.store, &count)
 		s, err := core.New(store, nil)
 		r.must(err)
 		r.n = notifier(t, store, s, r.n.config.Receivers...)
@@ -158,9 +159,9 @@ func TestRelease_CheckReadsDoNotGrow(t *testing.T) {
 		var reads []int64
 		for _, size := range [][2]int{{0, 11_000}, {11_000, 22_000}} {
 			r.putUsers(size[0], size[1], core.Job{Handler: "report"})
-			store.Reset()
+			count.Store(0)
 			r.wantChecks(1)
-			reads = append(reads, store.Reset())
+			reads = append(reads, count.Load())
 		}
 		if reads[0] == 0 || reads[1] > reads[0]+10 {
 			t.Errorf("a check reads %d records with 11,000 jobs, and %d with 22,000", reads[0], reads[1])

@@ -203,7 +203,6 @@ func rules() []rule {
 		{dir: "internal/testutil/waitfor", own: []string{ctxtime}, harness: true},
 		{dir: "internal/testutil/quota", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/faultstore", own: []string{"core"}, harness: true},
-		{dir: "internal/testutil/readcount", own: []string{"core"}, harness: true},
 		{dir: "internal/testutil/etcdtest", own: []string{"internal/localserver"}, external: []string{etcd, zap}, harness: true},
 		{
 			dir: "test", own: []string{anything}, harness: true,

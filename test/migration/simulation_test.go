@@ -43,7 +43,7 @@ type simulation struct {
 }
 
 func (s *simulation) connect(i int, p *process) core.Store {
-	return &conn{Store: &quota.Store{Store: s.stores[i].Connect(), Full: &s.full[i]}, net: s.net, proc: p}
+	return &conn{Store: quota.While(s.stores[i].Connect(), &s.full[i]), net: s.net, proc: p}
 }
 
 // simulate runs one seed and returns the violations that the ledger has found. With fill, the new store
@@ -186,8 +186,8 @@ func (s *simulation) attempt(to int, step int64) error {
 	}
 	s.ghosts.Go(func() {
 		defer cancel()
-		from := &quota.Store{Store: stores[0], Full: &s.full[1-to]}
-		target := &quota.Store{Store: stores[1], Full: &s.full[to]}
+		from := quota.While(stores[0], &s.full[1-to])
+		target := quota.While(stores[1], &s.full[to])
 		_, err := transfer.Migrate(ctx, &conn{from, s.net, p}, &conn{target, s.net, p}, core.MigrateOptions{})
 		result <- err
 	})

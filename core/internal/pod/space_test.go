@@ -30,7 +30,7 @@ func withQuota(t *testing.T, test func(c *clustertest.Cluster, full *atomic.Bool
 		defer c.StopAll()
 		var full atomic.Bool
 		for _, name := range []string{"a", "b"} {
-			store := reportingStore{&quota.Store{Store: c.Store.Connect(), Full: &full}}
+			store := reportingStore{quota.While(c.Store.Connect(), &full)}
 			c.StartWith(store, core.Options{Name: name}, func(_ context.Context, run core.Run) error {
 				if run.Job == "slow" {
 					time.Sleep(time.Hour)

@@ -52,6 +52,7 @@ type Call struct {
 	// The reply, which [Rule.After] may change.
 	Results  []core.Result
 	Records  []core.Record // of Get, Due, SampleDue or List
+	Entries  []core.Entry
 	Sessions []core.Session
 	Err      error
 

@@ -66,7 +66,10 @@ func (s *store) List(ctx context.Context, q core.ListQuery) ([]core.Record, erro
 
 func (s *store) Log(ctx context.Context, q core.LogQuery) ([]core.Entry, error) {
 	c := &Call{Ctx: ctx, Method: Log, Keys: []string{q.Key}}
-	return do(s, c, func() ([]core.Entry, error) { return s.inner.Log(c.Ctx, q) })
+	if c.run(s.rules, func() { c.Entries, c.Err = s.inner.Log(c.Ctx, q) }); c.Err != nil {
+		return nil, c.Err
+	}
+	return c.Entries, nil
 }
 
 func (s *store) OpenSession(ctx context.Context, session core.Session) (core.Session, error) {

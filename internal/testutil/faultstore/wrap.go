@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core"
 )
@@ -35,6 +36,16 @@ func Wrap(inner core.Store, rules ...Rule) core.Store {
 		}
 	}
 	panic(fmt.Sprintf("faultstore: no wrapper has the optional interfaces of %T; add one to Wrap", inner))
+}
+
+// CountReads wraps a store so that tests can check that a cost is bounded. It adds one to reads for
+// each read call, and one for each record or entry that the call returns. The result has none of the
+// optional interfaces, whose reads it could not count.
+func CountReads(inner core.Store, reads *atomic.Int64) core.Store {
+	return Wrap(struct{ core.Store }{inner}, Rule{
+		Methods: Get | Due | List | Log,
+		After:   func(c *Call) { reads.Add(int64(1 + len(c.Records) + len(c.Entries))) },
+	})
 }
 
 // optional reports which of the optional interfaces s has.

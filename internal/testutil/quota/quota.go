@@ -2,11 +2,11 @@
 package quota
 
 import (
-	"context"
 	"slices"
 	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // A Store accepts only reads and deletions while it is full, as etcd does.
@@ -21,45 +21,28 @@ type Store struct {
 }
 
 // New wraps a store. The result is not full yet.
-func New(store core.Store) *Store { return &Store{Store: store, Full: new(atomic.Bool)} }
+func New(store core.Store) *Store { return While(store, new(atomic.Bool)) }
+
+// While wraps a store so that it is full while full is set. The result has none of the store's
+// optional interfaces.
+func While(store core.Store, full *atomic.Bool) *Store {
+	const sessionWrites = faultstore.OpenSession | faultstore.RenewSession | faultstore.EndSession
+	s := &Store{Full: full}
+	s.Store = faultstore.Wrap(struct{ core.Store }{store},
+		faultstore.Rule{Methods: faultstore.Apply | sessionWrites, While: full, If: s.rejects, Refuse: core.ErrFull})
+	return s
+}
+
+func (s *Store) rejects(c *faultstore.Call) bool {
+	if c.Method == faultstore.Apply {
+		return slices.ContainsFunc(c.Ops, s.needsSpace)
+	}
+	return !s.SmallWrites
+}
 
 func (s *Store) needsSpace(op core.Op) bool {
 	if s.SmallWrites {
 		return !op.Delete && op.Old.Version == 0 && len(op.New.Spec) > 0
 	}
 	return !op.Delete
-}
-
-func (s *Store) rejectsSessions() bool { return s.Full.Load() && !s.SmallWrites }
-
-// Apply implements [core.Store].
-func (s *Store) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
-	if s.Full.Load() && slices.ContainsFunc(ops, s.needsSpace) {
-		return core.Applied{}, core.ErrFull
-	}
-	return s.Store.Apply(ctx, ops)
-}
-
-// OpenSession implements [core.Locker].
-func (s *Store) OpenSession(ctx context.Context, session core.Session) (core.Session, error) {
-	if s.rejectsSessions() {
-		return core.Session{}, core.ErrFull
-	}
-	return s.Store.OpenSession(ctx, session)
-}
-
-// RenewSession implements [core.Locker].
-func (s *Store) RenewSession(ctx context.Context, session core.Session) (core.Session, error) {
-	if s.rejectsSessions() {
-		return core.Session{}, core.ErrFull
-	}
-	return s.Store.RenewSession(ctx, session)
-}
-
-// EndSession implements [core.Locker].
-func (s *Store) EndSession(ctx context.Context, id string, beat uint64) error {
-	if s.rejectsSessions() {
-		return core.ErrFull
-	}
-	return s.Store.EndSession(ctx, id, beat)
 }
