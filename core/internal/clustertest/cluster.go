@@ -71,12 +71,9 @@ func (c *Cluster) Start(opts core.Options, work core.Handler) *Pod {
 func (c *Cluster) StartWith(store core.Store, opts core.Options, work core.Handler) *Pod {
 	c.T.Helper()
 	opts.OnEvent = c.Note
-	p := &Pod{Done: make(chan struct{})}
 	s, err := core.New(store, &opts)
-	if err != nil {
-		c.T.Fatal(err)
-	}
-	p.Scheduler = s
+	c.Must(err)
+	p := &Pod{Scheduler: s, Done: make(chan struct{})}
 	handler := func(ctx context.Context, run core.Run) error {
 		now := time.Now()
 		if now.Before(run.Fire) {
@@ -121,9 +118,7 @@ func (c *Cluster) Note(ev core.Event) {
 // WithPods runs a test in simulated time, once n pods have started and know each other.
 func WithPods(t *testing.T, n int, work core.Handler, test func(*testing.T, *Cluster)) {
 	t.Helper()
-	bubble.Test(t, func(t *testing.T) {
-		c := New(t)
-		defer c.StopAll()
+	WithCluster(t, func(t *testing.T, c *Cluster) {
 		for i := range n {
 			c.Start(core.Options{Name: fmt.Sprint("pod-", i)}, work)
 		}
@@ -157,9 +152,7 @@ func WithCluster(t *testing.T, test func(*testing.T, *Cluster)) {
 // the tasks of EnqueueBacklog.
 func WithDistantPods(t *testing.T, n, workers int, test func(*testing.T, *Cluster)) {
 	t.Helper()
-	bubble.Test(t, func(t *testing.T) {
-		c := New(t)
-		defer c.StopAll()
+	WithCluster(t, func(t *testing.T, c *Cluster) {
 		for i := range n {
 			store := c.Store.Connect()
 			opts := core.Options{Name: fmt.Sprint("pod-", i), Concurrency: workers, Queues: []string{core.DefaultQueue, "other"}}

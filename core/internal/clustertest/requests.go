@@ -14,27 +14,21 @@ import (
 func (c *Cluster) Client() *core.Scheduler {
 	c.T.Helper()
 	s, err := core.New(c.Store.Connect(), nil)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	c.Must(err)
 	return s
 }
 
 // Put stores jobs.
 func (c *Cluster) Put(jobs ...core.Job) {
 	c.T.Helper()
-	if err := c.Client().Put(c.T.Context(), jobs...); err != nil {
-		c.T.Fatal(err)
-	}
+	c.Must(c.Client().Put(c.T.Context(), jobs...))
 }
 
 // Job returns a job's status, and checks that its counts add up.
 func (c *Cluster) Job(id string) core.JobStatus {
 	c.T.Helper()
 	js, err := c.Client().Job(c.T.Context(), id)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	c.Must(err)
 	if !js.Counts.Balanced() {
 		c.T.Errorf("%s has unbalanced counts: %+v", id, js.Counts)
 	}
@@ -71,9 +65,7 @@ func Manual(id string, downstream ...string) core.Job {
 func (c *Cluster) Record(id string) core.Record {
 	c.T.Helper()
 	recs, err := c.Store.Get(c.T.Context(), core.GetQuery{Keys: []string{"job/" + id}, Spec: true})
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	c.Must(err)
 	return recs[0]
 }
 

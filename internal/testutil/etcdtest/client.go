@@ -30,7 +30,7 @@ func (m *Member) Client(t testing.TB) *clientv3.Client {
 
 func (e *Cluster) client(t testing.TB, endpoints ...string) *clientv3.Client {
 	t.Helper()
-	c, err := e.connect("root", e.password, endpoints...)
+	c, err := e.connect(e.password, endpoints...)
 	if err != nil {
 		t.Fatalf("connect to etcd: %v", err)
 	}
@@ -38,11 +38,11 @@ func (e *Cluster) client(t testing.TB, endpoints ...string) *clientv3.Client {
 	return c
 }
 
-// connect connects as the given user, or anonymously if password is empty.
-func (e *Cluster) connect(user, password string, endpoints ...string) (*clientv3.Client, error) {
+// connect connects as root, or anonymously if password is empty.
+func (e *Cluster) connect(password string, endpoints ...string) (*clientv3.Client, error) {
 	c := clientv3.Config{Endpoints: endpoints, DialTimeout: waitfor.Limit, Logger: zap.NewNop()}
 	if password != "" {
-		c.Username, c.Password = user, password
+		c.Username, c.Password = "root", password
 	}
 	if e.o.Authority != nil {
 		c.TLS = &tls.Config{InsecureSkipVerify: true} // some tests give the server an invalid certificate on purpose
@@ -61,7 +61,7 @@ func (e *Cluster) connect(user, password string, endpoints ...string) (*clientv3
 // Ask calls f with a client for all members and a context with a timeout. The client logs in as
 // root if authentication is enabled.
 func (e *Cluster) Ask(f func(context.Context, *clientv3.Client) error) error {
-	c, err := e.connect("root", e.password, e.endpoints()...)
+	c, err := e.connect(e.password, e.endpoints()...)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (e *Cluster) Ask(f func(context.Context, *clientv3.Client) error) error {
 
 // ask calls f with an anonymous client for this member.
 func (m *Member) ask(limit time.Duration, f func(context.Context, *clientv3.Client) error) error {
-	c, err := m.cluster.connect("", "", m.Addr)
+	c, err := m.cluster.connect("", m.Addr)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package proctest
 
 import (
+	"net"
 	"testing"
 
 	"github.com/belfry-io/belfry/internal/base/localport"
@@ -16,4 +17,13 @@ func QuietAddr(t testing.TB) string {
 	}
 	t.Cleanup(reservation.Release)
 	return reservation.Addrs[0]
+}
+
+func splitAddr(t testing.TB, addr string) (host, port string) {
+	t.Helper()
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return host, port
 }

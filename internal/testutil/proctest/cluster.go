@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -73,9 +73,10 @@ func startCluster(t testing.TB, hosts []*Host, args []string) *Cluster {
 	if replicas > 0 {
 		c.DetectFailures() // a short timeout also makes the nodes gossip more often
 	}
+	host, port := splitAddr(t, c.Primaries[0].Addr)
+	bus := c.Primaries[0].busPort()
 	for i, r := range c.nodes() {
 		c.do(r, "cluster", "set-config-epoch", i+1)
-		host, port, bus := address(t, c.Primaries[0])
 		c.do(r, "cluster", "meet", host, port, bus)
 	}
 	for i, r := range c.Primaries {
@@ -101,10 +102,7 @@ func startCluster(t testing.TB, hosts []*Host, args []string) *Cluster {
 // cluster bus, because the default (the client port plus 10,000) may be in use or out of range.
 func startNode(t testing.TB, h *Host, args []string) *Redis {
 	t.Helper()
-	_, bus, err := net.SplitHostPort(QuietAddr(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, bus := splitAddr(t, QuietAddr(t))
 	return StartRedisOn(t, h, append([]string{
 		"--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-config-file", "nodes.conf",
 		"--cluster-node-timeout", strconv.FormatInt(steadyTimeout.Milliseconds(), 10), "--cluster-replica-no-failover", "yes",
@@ -112,6 +110,9 @@ func startNode(t testing.TB, h *Host, args []string) *Redis {
 		"--repl-ping-replica-period", "1", // nodes advertise a replica only after it has received data
 	}, args...)...)
 }
+
+// busPort returns the port of a node's cluster bus.
+func (r *Redis) busPort() string { return r.args[slices.Index(r.args, "--cluster-port")+1] }
 
 // URL returns the belfry backend URL of the cluster, with an optional query such as "prefix=a".
 func (c *Cluster) URL(query string) string {
@@ -265,7 +266,7 @@ func (c *Cluster) Migrate(slot int, from, to *Redis, between func()) {
 	}
 	step(to, "cluster", "setslot", slot, "importing", c.id(from))
 	step(from, "cluster", "setslot", slot, "migrating", c.id(to))
-	host, port, _ := address(c.t, to)
+	host, port := splitAddr(c.t, to.Addr)
 	for {
 		keys, err := ask(c.t.Context(), from, "cluster", "getkeysinslot", slot, 3).StringSlice()
 		if err != nil {
@@ -287,7 +288,7 @@ func (c *Cluster) Migrate(slot int, from, to *Redis, between func()) {
 // other keys.
 func (c *Cluster) MigrateFirst(slot int, from, to *Redis, key string, then func()) {
 	c.t.Helper()
-	host, port, _ := address(c.t, to)
+	host, port := splitAddr(c.t, to.Addr)
 	c.do(to, "cluster", "setslot", slot, "importing", c.id(from))
 	c.do(from, "cluster", "setslot", slot, "migrating", c.id(to))
 	c.do(from, "migrate", host, port, key, 0, waitfor.Limit.Milliseconds())
@@ -295,9 +296,7 @@ func (c *Cluster) MigrateFirst(slot int, from, to *Redis, key string, then func(
 	c.Migrate(slot, from, to, nil)
 }
 
-func (c *Cluster) nodes() []*Redis {
-	return append(c.Primaries[:clusterNodes:clusterNodes], c.Replicas...)
-}
+func (c *Cluster) nodes() []*Redis { return slices.Concat(c.Primaries, c.Replicas) }
 
 func (c *Cluster) id(r *Redis) string {
 	c.t.Helper()
@@ -327,19 +326,4 @@ func connect(r *Redis) *goredis.Client {
 	return goredis.NewClient(&goredis.Options{
 		Addr: r.Addr, DisableIdentity: true, Protocol: 2, MaxRetries: -1, DialTimeout: waitfor.Limit, ReadTimeout: waitfor.Limit,
 	})
-}
-
-// address returns a node's host, client port and cluster bus port.
-func address(t testing.TB, r *Redis) (host, port, bus string) {
-	t.Helper()
-	host, port, err := net.SplitHostPort(r.Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, arg := range r.args {
-		if arg == "--cluster-port" {
-			bus = r.args[i+1]
-		}
-	}
-	return host, port, bus
 }

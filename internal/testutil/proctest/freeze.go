@@ -7,26 +7,25 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"testing"
 
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-// freeze sends SIGSTOP to a process and waits until all its threads have stopped. The wait is
-// necessary because a thread stops only when the kernel next handles it, so on a busy machine the
-// process may keep responding for a while.
-func freeze(t testing.TB, p *os.Process, name string) {
-	t.Helper()
-	if err := p.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatalf("signal %s (%d): %v", name, p.Pid, err)
-	}
-	waitfor.Condition(t, name+" is frozen", func() bool {
-		frozen, err := isFrozen(p.Pid)
+// Pause freezes the process with SIGSTOP. Its connections stay open, but it does not respond.
+//
+// Pause waits until all threads have stopped. A thread stops only when the kernel next handles it,
+// so on a busy machine the process may keep responding for a while.
+func (p *Process) Pause() {
+	p.t.Helper()
+	p.signal(syscall.SIGSTOP)
+	waitfor.Condition(p.t, p.what+" is frozen", func() bool {
+		frozen, err := isFrozen(p.main.Pid)
 		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+			p.t.Fatalf("%s: %v", p.what, err)
 		}
 		return frozen
 	})
+	p.Paused = true
 }
 
 // isFrozen reports whether every thread of a process has stopped or exited.

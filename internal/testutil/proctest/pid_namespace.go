@@ -28,12 +28,10 @@ func StartPodAsInit(t testing.TB, bin, name string, args ...string) *Pod {
 	p := StartPodCommand(t, name, cmd)
 	waitfor.Condition(t, "the namespace has its first process", func() bool {
 		pids := children(cmd.Process.Pid)
-		if len(pids) == 0 && p.Running() {
-			return false
+		if len(pids) == 0 {
+			return !p.Running()
 		}
-		if len(pids) > 0 {
-			p.main, _ = os.FindProcess(pids[0])
-		}
+		p.main, _ = os.FindProcess(pids[0])
 		return true
 	})
 	return p

@@ -73,13 +73,6 @@ func (p *Process) ServerLog() string {
 // running.
 func (p *Process) Kill() { p.End(syscall.SIGKILL) }
 
-// Pause freezes the process with SIGSTOP. Its connections stay open, but it does not respond.
-func (p *Process) Pause() {
-	p.t.Helper()
-	freeze(p.t, p.main, p.what)
-	p.Paused = true
-}
-
 // Resume sends SIGCONT to a process that Pause has frozen.
 func (p *Process) Resume() {
 	p.t.Helper()

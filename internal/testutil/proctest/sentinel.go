@@ -29,10 +29,7 @@ func StartReplica(t testing.TB, primary string, args ...string) *Redis {
 // sync.
 func (r *Redis) Follow(primary string) {
 	r.t.Helper()
-	host, port, err := net.SplitHostPort(primary)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	host, port := splitAddr(r.t, primary)
 	if got := r.Command("REPLICAOF " + host + " " + port); !strings.HasPrefix(got, "+OK") {
 		r.t.Fatalf("REPLICAOF %s %s: %q", host, port, got)
 	}
@@ -122,10 +119,7 @@ func StartSentinel(t testing.TB, primary string) string {
 	t.Helper()
 	binary := Find(t, "redis", "redis-server")
 	dir, addr := t.TempDir(), QuietAddr(t)
-	host, port, err := net.SplitHostPort(primary)
-	if err != nil {
-		t.Fatal(err)
-	}
+	host, port := splitAddr(t, primary)
 	conf := filepath.Join(dir, "sentinel.conf")
 	text := fmt.Sprintf("sentinel monitor %[1]s %[2]s %[3]s 2\nsentinel down-after-milliseconds %[1]s %[4]d\nsentinel failover-timeout %[1]s %[4]d\n",
 		sentinelMaster, host, port, steadyTimeout.Milliseconds())

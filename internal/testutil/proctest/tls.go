@@ -110,10 +110,7 @@ func StartTLSRedis(t testing.TB, a *Authority, c Certificate, args ...string) (r
 	t.Helper()
 	requireTLS(t)
 	addr = QuietAddr(t)
-	_, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		t.Fatalf("address %q: %v", addr, err)
-	}
+	_, port := splitAddr(t, addr)
 	return StartRedis(t, append([]string{
 		"--tls-port", port, "--tls-cert-file", c.Cert, "--tls-key-file", c.Key, "--tls-ca-cert-file", a.File,
 	}, args...)...), addr

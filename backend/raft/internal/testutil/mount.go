@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
@@ -28,14 +29,10 @@ func MountDisk(t *testing.T, mib int64) (dir string) {
 	}
 	base := t.TempDir()
 	image, dir := filepath.Join(base, "image"), filepath.Join(base, "mount")
-	f, err := os.Create(image)
-	if err != nil {
+	if err := os.WriteFile(image, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Truncate(mib << 20); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
+	if err := os.Truncate(image, mib<<20); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -64,16 +61,11 @@ func Freeze(t *testing.T, dir string) (thaw func()) {
 	if err := Run("fsfreeze", "-f", dir); err != nil {
 		proctest.Missing(t, "root", err.Error())
 	}
-	frozen := true
-	thaw = func() {
-		if !frozen {
-			return
-		}
-		frozen = false
+	thaw = sync.OnceFunc(func() {
 		if err := Run("fsfreeze", "-u", dir); err != nil {
 			t.Error(err)
 		}
-	}
+	})
 	t.Cleanup(thaw)
 	return thaw
 }
