@@ -52,7 +52,7 @@ func sizes(e *env) error {
 	} {
 		large := record("a")
 		change(&large)
-		results := e.apply(e.store, update(stored, large), create(record("beside " + field))).Results
+		results := e.apply(e.store, update(stored, large), create(record("beside "+field))).Results
 		if err := cmp.Or(wantInvalid(results[0].Err), results[1].Err); err != nil {
 			return fmt.Errorf("a %s that is too large: %w", field, err)
 		}

@@ -137,5 +137,6 @@ func missingIncidents(ctx context.Context, source, target *endpoint) (*pendingIn
 	if err != nil {
 		return nil, err
 	}
-	return missing, missing.read(ctx, source, 0)
+	err = missing.read(ctx, source, 0)
+	return missing, err
 }

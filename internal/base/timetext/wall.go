@@ -45,7 +45,7 @@ func parseWall(text string) (wall, *Error) {
 		return wall{}, &Error{Problem: fmt.Sprintf("%q has no time of day", text), Remedy: fmt.Sprintf(`write "%s 00:00" for the start of the day`, text)}
 	}
 	m := wallText.FindStringSubmatch(text)
-	if m == nil || m[6] == "" && m[9] == "" { // require minutes or am/pm: "9am" is valid, but "9" is not
+	if len(m) == 0 || m[6] == "" && m[9] == "" { // require minutes or am/pm: "9am" is valid, but "9" is not
 		return wall{}, invalidTimeError(text)
 	}
 	number := func(text string) int { n, _ := strconv.Atoi(text); return n } // text is all digits or empty
