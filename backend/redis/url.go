@@ -40,9 +40,9 @@ type Settings struct {
 	Cluster []string
 
 	// Instrument, if set, adds go-redis hooks such as tracing to the store's connection pools. The
-	// store calls Instrument before it uses a new pool, which happens twice per server and again
-	// after a restart or failover. Instrument must return quickly, and must not send commands or
-	// close the client. A hook must not change a command or keep its arguments, because the store
+	// store calls Instrument before it uses a new pool, which happens several times per server and
+	// again after a restart or failover. Instrument must return quickly, and must not send commands
+	// or close the client. A hook must not change a command or keep its arguments, because the store
 	// reuses their memory. If a hook repeats a write, the store blocks the second attempt.
 	Instrument func(*goredis.Client)
 
