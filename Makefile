@@ -81,6 +81,10 @@ export BELFRY_FIGURES="$$dir/figures"; \
 trap '[[ ! -s $$BELFRY_FIGURES ]] || sort -s -k 1,1 "$$BELFRY_FIGURES" | sed "s/^/figure: /"; rm -rf "$$dir"' EXIT
 endef
 
+# The compiler, the linker, the linters and the tests use less CPU time if they collect garbage less
+# often. The benchmarks and the tests of real processes keep belfry's own setting.
+dev race-build short test test-others test-race test-heavy simulate lint lint-others: export GOGC ?= 400
+
 # A test's name decides its tier. See CONTRIBUTING.md.
 RELEASE_TESTS := ^TestRelease_
 HEAVY_TESTS := ^TestHeavy_
@@ -138,7 +142,7 @@ test-others: setup $(GOTESTSUM) ## CI tier: the other packages of the root modul
 	$(call usual-tests,$(filter-out $(MAIN),$(call tested,./...)))
 
 .PHONY: test-system
-test-system: setup $(GOTESTSUM) ## CI tier: the module test, such as the manual's examples, the browser and the stored data of the latest release
+test-system: setup $(GOTESTSUM) ## CI tier: the module test, such as the manual's examples and the browser smoke test
 	@$(test-env); cd test; $(RUN_TESTS) $(USUAL_TESTS) -p 2 ./...
 
 .PHONY: test-release
@@ -155,13 +159,13 @@ test-heavy: $(GOTESTSUM) ## release tier: the long tests in one process, with th
 	@./setup.sh --race
 	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -race -p 2 -timeout 90m $(call packages-with,.,TestHeavy_)
 
-# This test only measures memory, so it runs with the other tests of large sizes.
-HEAP_TEST := ^TestRelease_HeapOfAMillionTasks
+# These tests only measure memory, so they run with the other tests of large sizes.
+MEMORY_TESTS := ^TestRelease_(Heap|Memory)Of
 
 .PHONY: test-topologies
 test-topologies: $(GOTESTSUM) ## release tier: other server versions and topologies, with the race detector
 	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(HEAP_TEST)' -race -p 2 $(BACKENDS)
+	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(MEMORY_TESTS)' -race -p 2 $(BACKENDS)
 
 # This test needs minutes of CPU time, so .ci/release runs it with the simulations.
 WEEK_TEST := ^TestRelease_HealthyWeek
@@ -174,10 +178,10 @@ test-week: ## release tier: a simulated week of normal operation raises no alert
 .PHONY: test-long
 test-long: setup $(GOTESTSUM) ## release tier: the other long and large tests of the root module
 	@$(test-env); $(RUN_TESTS) $(RELEASE_TIER) -skip '$(WEEK_TEST)' -p 2 $(filter-out $(BACKENDS),$(call packages-with,.,TestRelease_))
-	@$(test-env); $(RUN_TESTS) -run '$(HEAP_TEST)' ./backend/raft | $(FAIL_WITHOUT_TESTS)
+	@$(test-env); $(RUN_TESTS) -run '$(MEMORY_TESTS)' ./backend/raft ./backend/redis | $(FAIL_WITHOUT_TESTS)
 
 .PHONY: test-faults
-test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, the dashboard and the upgrade from the latest release, on real processes
+test-faults: setup $(GOTESTSUM) ## release tier: faults, migrations, the dashboard, stored data and the upgrade from the latest release, on real processes
 	@$(test-env); cd test; $(RUN_TESTS) $(RELEASE_TIER) -p 1 -timeout 60m $(call packages-with,test,TestRelease_)
 
 .PHONY: test-one

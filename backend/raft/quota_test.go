@@ -80,7 +80,7 @@ func TestRoomLimitsTheQuotaOnlyIfAQuorumLacksIt(t *testing.T) {
 // A backlog is refused long before it fills a small volume. The member then survives rewriting all of
 // its data several times, which makes it take snapshots and truncate its log. Like
 // TestCheckFullDisk, the test does not run in parallel.
-func TestBacklogFitsASmallVolume(t *testing.T) {
+func TestRelease_BacklogFitsASmallVolume(t *testing.T) {
 	const volumeSize = 64 << 20
 	c := newClusterOverTCP(t)
 	c.dir = testutil.MountDisk(t, volumeSize>>20)

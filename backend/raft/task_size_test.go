@@ -39,7 +39,7 @@ func TestDeletingSmallTasksFreesSpace(t *testing.T) {
 
 // The following tests measure the process's heap, so they must not be parallel.
 
-func TestHeapOfWaitingTasks(t *testing.T) {
+func TestRelease_HeapOfWaitingTasks(t *testing.T) {
 	const inBatches, single = 30_000, 512
 	expectTaskHeap(t, inBatches+single, func(s *core.Scheduler, at time.Time) {
 		storetest.EnqueueSmall(t, s, inBatches, at)

@@ -19,7 +19,7 @@ import (
 // sizedTasks is enough for each shard to use the data structures of a large backlog.
 const sizedTasks = 50_000
 
-func TestMemoryOfWaitingTasks(t *testing.T) {
+func TestRelease_MemoryOfWaitingTasks(t *testing.T) {
 	t.Parallel()
 	expectTaskBytes(t, 600, func(s *core.Scheduler) { storetest.EnqueueSmall(t, s, sizedTasks, time.Now().Add(time.Hour)) })
 }

@@ -58,17 +58,11 @@ var storedFiles = map[string]func(*fixture){
 	"notifications": (*fixture).checkNotifications,
 }
 
-// TestStored checks the stored files of the latest release.
-func TestStored(t *testing.T) {
-	t.Parallel()
-	checkStoredFiles(t, releases(t)[0], proctest.BuildBelfry(t))
-}
-
-// TestRelease_Stored checks the stored files of the other releases that the changelog lists.
+// TestRelease_Stored checks the stored files of all releases that the changelog lists.
 func TestRelease_Stored(t *testing.T) {
 	t.Parallel()
 	current := proctest.BuildBelfry(t)
-	for _, version := range releases(t)[1:] {
+	for _, version := range releases(t) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			checkStoredFiles(t, version, current)

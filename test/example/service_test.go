@@ -21,7 +21,7 @@ import (
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
-func TestServiceRunsOutsideTheCheckout(t *testing.T) {
+func TestRelease_ServiceRunsOutsideTheCheckout(t *testing.T) {
 	redis := proctest.StartRedis(t, "--maxmemory-policy", "noeviction")
 	provider, texts := startProvider(t)
 	service := startService(t, build(t), "REDIS_URL="+redis.URL(""), "MAIL_URL="+provider)

@@ -17,7 +17,7 @@ import (
 )
 
 // A pod is stopped while a job needs another quarter of an hour. A second pod is running.
-func TestShutdownFinishesOrRepeatsARun(t *testing.T) {
+func TestHeavy_ShutdownFinishesOrRepeatsARun(t *testing.T) {
 	const length = 15 * time.Minute
 	retries := core.Retry{Max: 5}
 	for name, tt := range map[string]struct {
