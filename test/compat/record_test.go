@@ -64,8 +64,8 @@ type recorder struct {
 	*fixture
 
 	commit string
-	want   map[string]int // executions so far
-	fleet  []*proctest.Pod      // further pods, which are killed with the pod "writer"
+	want   map[string]int  // executions so far
+	fleet  []*proctest.Pod // further pods, which are killed with the pod "writer"
 }
 
 func newRecorder(t *testing.T, bin, commit, file string) *recorder {
