@@ -32,9 +32,7 @@ func (r Role) MarshalText() ([]byte, error) { return format.EnumText("role", rol
 
 // UnmarshalText parses the name of a role.
 func (r *Role) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("role", roleNames, b)
-	*r = Role(v)
-	return err
+	return format.UnmarshalEnum(r, "role", roleNames, b)
 }
 
 // A Grant gives a role for the jobs in a scope. A job is in the scope if it matches each list that

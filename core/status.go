@@ -289,7 +289,5 @@ func (r RunState) MarshalText() ([]byte, error) {
 
 // UnmarshalText parses the name of a state.
 func (r *RunState) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("state", runStateNames, b)
-	*r = RunState(v)
-	return err
+	return format.UnmarshalEnum(r, "state", runStateNames, b)
 }

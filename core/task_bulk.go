@@ -44,9 +44,7 @@ func (a TaskAction) MarshalText() ([]byte, error) {
 
 // UnmarshalText parses the name of an action.
 func (a *TaskAction) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("action", taskActionNames, b)
-	*a = TaskAction(v)
-	return err
+	return format.UnmarshalEnum(a, "action", taskActionNames, b)
 }
 
 // A TaskChange applies an action to the tasks that match a filter. At least one field of the filter

@@ -43,9 +43,7 @@ func (s TaskState) MarshalText() ([]byte, error) {
 
 // UnmarshalText parses the name of a state.
 func (s *TaskState) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("state", taskStateNames, b)
-	*s = TaskState(v)
-	return err
+	return format.UnmarshalEnum(s, "state", taskStateNames, b)
 }
 
 // TaskState returns the state by which a [TaskFilter] selects the task at the time now, which should

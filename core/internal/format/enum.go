@@ -34,6 +34,13 @@ func EnumValue(kind string, names []string, text []byte) (uint8, error) {
 	}
 }
 
+// UnmarshalEnum stores the result of [EnumValue] in v.
+func UnmarshalEnum[T ~uint8](v *T, kind string, names []string, text []byte) error {
+	value, err := EnumValue(kind, names, text)
+	*v = T(value)
+	return err
+}
+
 // EnumString is like [EnumText], but formats an invalid value as "kind(value)".
 func EnumString(kind string, names []string, value uint8) string {
 	if int(value) >= len(names) {

@@ -168,9 +168,7 @@ func (o Overlap) MarshalText() ([]byte, error) {
 
 // UnmarshalText parses a policy name.
 func (o *Overlap) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("overlap", overlapNames, b)
-	*o = Overlap(v)
-	return err
+	return format.UnmarshalEnum(o, "overlap", overlapNames, b)
 }
 
 // String returns the policy's name as written in job files.
@@ -183,9 +181,7 @@ func (r Recover) MarshalText() ([]byte, error) {
 
 // UnmarshalText parses a policy name.
 func (r *Recover) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("recover", recoverNames, b)
-	*r = Recover(v)
-	return err
+	return format.UnmarshalEnum(r, "recover", recoverNames, b)
 }
 
 // String returns the policy's name as written in job files.
@@ -196,9 +192,7 @@ func (c Claim) MarshalText() ([]byte, error) { return format.EnumText("claim", c
 
 // UnmarshalText parses a policy name.
 func (c *Claim) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("claim", claimNames, b)
-	*c = Claim(v)
-	return err
+	return format.UnmarshalEnum(c, "claim", claimNames, b)
 }
 
 // String returns the policy's name as written in job files.
@@ -213,9 +207,7 @@ func (d Disconnect) MarshalText() ([]byte, error) {
 
 // UnmarshalText parses a policy name.
 func (d *Disconnect) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("disconnect", disconnectNames, b)
-	*d = Disconnect(v)
-	return err
+	return format.UnmarshalEnum(d, "disconnect", disconnectNames, b)
 }
 
 // String returns the policy's name as written in job files.
@@ -230,7 +222,5 @@ func (m MisfireMode) MarshalText() ([]byte, error) {
 
 // UnmarshalText parses a policy name.
 func (m *MisfireMode) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("misfire.mode", misfireNames, b)
-	*m = MisfireMode(v)
-	return err
+	return format.UnmarshalEnum(m, "misfire.mode", misfireNames, b)
 }

@@ -59,7 +59,5 @@ func (c Cause) MarshalText() ([]byte, error) { return format.EnumText("cause", c
 
 // UnmarshalText parses the name of a cause.
 func (c *Cause) UnmarshalText(b []byte) error {
-	v, err := format.EnumValue("cause", causeNames, b)
-	*c = Cause(v)
-	return err
+	return format.UnmarshalEnum(c, "cause", causeNames, b)
 }
