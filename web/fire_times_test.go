@@ -78,7 +78,7 @@ func TestAfterCompletionShowsItsOneFireTime(t *testing.T) {
 	})
 }
 
-func TestEveryViewEndsAtMaxRuns(t *testing.T) {
+func TestHeavy_EveryViewEndsAtMaxRuns(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})

@@ -19,7 +19,7 @@ func (b *fixture) post(path, body, key string, headers ...string) any {
 	return b.read("POST", "/api/v1/"+path, body, append(headers, idempotencyHeader, key)...)["run"]
 }
 
-func TestOnlyARepeatedRequestIsDeduplicated(t *testing.T) {
+func TestHeavy_OnlyARepeatedRequestIsDeduplicated(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ path, body, respelled, other string }{
 		{"tasks", `{"handler":"work","payload":1}`, `{"payload": 1, "handler": "work"}`, `{"handler":"work","payload":2}`},

@@ -86,7 +86,7 @@ func (g generator) onCalendar() string {
 	return strings.TrimSpace(text) + g.pick("", " UTC", " Asia/Seoul")
 }
 
-func TestCalendarAgainstSystemd(t *testing.T) {
+func TestHeavy_CalendarAgainstSystemd(t *testing.T) {
 	g := generator{rand.New(rand.NewPCG(3, 4))}
 	for range 10 {
 		base := time.Unix(1_800_000_000+g.Int64N(100_000_000), 0)

@@ -53,7 +53,7 @@ func TestHeavy_BacklogIsFoundAtOnce(t *testing.T) {
 
 // A pod that missed a peer's arrival computes a different assignment, which can leave a stripe
 // without a pod. That depends on the random session IDs, so the test tries several clusters.
-func TestBacklogIsFoundAfterMissedJoin(t *testing.T) {
+func TestHeavy_BacklogIsFoundAfterMissedJoin(t *testing.T) {
 	for range 20 {
 		bubble.Test(t, func(t *testing.T) {
 			c := clustertest.New(t)

@@ -80,7 +80,7 @@ func TestHeavy_GroupRateCoversRecurringJobsAndRetries(t *testing.T) {
 }
 
 // One producer sets the rate, and another forgets it. Its tasks last for many windows, and so does the rate.
-func TestGroupRateCoversTasksWithoutOne(t *testing.T) {
+func TestHeavy_GroupRateCoversTasksWithoutOne(t *testing.T) {
 	for _, limit := range []int{0, 20} {
 		clustertest.WithPods(t, 3, new(clustertest.Gauge).During(300*time.Millisecond), func(t *testing.T, c *clustertest.Cluster) {
 			rate := core.Rate{Starts: 5, Per: time.Minute}
