@@ -2,6 +2,7 @@ package format
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/belfry-io/belfry/core/storetype"
@@ -22,10 +23,8 @@ func EnumText(kind string, names []string, value uint8) ([]byte, error) {
 
 // EnumValue is the inverse of [EnumText].
 func EnumValue(kind string, names []string, text []byte) (uint8, error) {
-	for i, n := range names {
-		if n == string(text) {
-			return uint8(i), nil
-		}
+	if i := slices.Index(names, string(text)); i >= 0 {
+		return uint8(i), nil
 	}
 	return 0, &storetype.FieldError{
 		Field:   kind,
