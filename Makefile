@@ -83,7 +83,7 @@ endef
 
 # The compiler, the linker, the linters and the tests use less CPU time if they collect garbage less
 # often. The benchmarks and the tests of real processes keep belfry's own setting.
-dev race-build short test test-others test-race test-heavy simulate lint lint-others: export GOGC ?= 400
+dev short test test-others test-race test-heavy simulate lint lint-others: export GOGC ?= 400
 
 # A test's name decides its tier. See CONTRIBUTING.md.
 RELEASE_TESTS := ^TestRelease_
@@ -111,21 +111,10 @@ packages-with = $(shell cd $(1) && go list -f '{{ .Dir }}' ./... | while read -r
 BACKENDS := ./backend/etcd ./backend/raft ./backend/redis
 MAIN = $(call tested,./backend/... ./core/...)
 
-# Goroutines share data in these packages. With RACE=1, their usual tests run with the race detector.
-# The release tier runs all other tests with it.
-CONCURRENT := $(BACKENDS) ./backend/memory ./core ./core/internal/pod ./core/internal/runner ./core/internal/storeio ./archive ./notify ./web
+# The goroutines of a pod and of a store meet in these packages. With RACE=1, their usual tests run with
+# the race detector. The release tier runs all other tests with it.
+CONCURRENT := $(BACKENDS) ./backend/memory ./core/internal/pod ./core/internal/runner ./core/internal/storeio
 RACED := $(if $(RACE),$(CONCURRENT))
-
-# usual-tests PACKAGES runs each usual test of the packages once.
-define usual-tests
-$(if $(RACE),@./setup.sh --race)
-$(if $(RACE),@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 -race $(filter $(RACED),$(1)))
-@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 $(filter-out $(RACED),$(1))
-endef
-
-.PHONY: race-build
-race-build: ## compile the concurrent packages with the race detector, so that parallel test runs share the result
-	go build -race $(CONCURRENT)
 
 .PHONY: short
 short: ## the usual tests that need no server
@@ -134,12 +123,16 @@ short: ## the usual tests that need no server
 .PHONY: test
 test: export BELFRY_REQUIRE ?= redis,etcd
 test: setup dev $(GOTESTSUM) ## the engine, the stores on real Redis, etcd and Raft, and a short four-pod run; RACE=1 adds the race detector
-	$(call usual-tests,$(MAIN))
+ifdef RACE
+	@./setup.sh --race
+	@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 -race $(RACED)
+endif
+	@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 $(filter-out $(RACED),$(MAIN))
 	$(BELFRY) demo --every 1s --for 5s --wait 2m --http ""
 
 .PHONY: test-others
-test-others: setup $(GOTESTSUM) ## CI tier: the other packages of the root module, such as the CLI; RACE=1 adds the race detector
-	$(call usual-tests,$(filter-out $(MAIN),$(call tested,./...)))
+test-others: setup $(GOTESTSUM) ## CI tier: the other packages of the root module, such as the CLI
+	@$(test-env); $(RUN_TESTS) $(USUAL_TESTS) -p 4 $(filter-out $(MAIN),$(call tested,./...))
 
 .PHONY: test-system
 test-system: setup $(GOTESTSUM) ## CI tier: the module test, such as the manual's examples and the browser smoke test
