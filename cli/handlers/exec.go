@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -211,8 +212,15 @@ func (p *ExecPayload) check(isProgram func(string) bool) error {
 	if !p.Shell && len(p.Argv) == 1 && strings.ContainsAny(p.Argv[0], " |&;<>$") && !isProgram(p.Argv[0]) {
 		return payloadError("argv", fmt.Sprintf("%q looks like a command line", p.Argv[0]), `write each argument as a separate element, or add "shell": true`)
 	}
+	for i, arg := range p.Argv { // a shell would expand the name to nothing, and the run would have no token
+		if readsRemovedToken.MatchString(arg) && !strings.Contains(arg, "BELFRY_FENCING_TOKEN") {
+			return payloadError("argv."+strconv.Itoa(i), "the variable BELFRY_TOKEN no longer exists", "use BELFRY_FENCING_TOKEN")
+		}
+	}
 	return p.checkNUL()
 }
+
+var readsRemovedToken = regexp.MustCompile(`\$\{?BELFRY_TOKEN\b`)
 
 func exists(path string) bool {
 	_, err := exec.LookPath(path)

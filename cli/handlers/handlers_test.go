@@ -93,6 +93,8 @@ func TestInvalidPayloads(t *testing.T) {
 		"exec with a misspelt field": {exec, `{"args":["ls"]}`, "payload.args: the name is not a field of this handler; use argv, dir, env, secrets, secrets_in, shell, stdin"},
 		"exec with a string":         {exec, `{"argv":"ls -l"}`, "payload.argv: the value is a JSON string"},
 		"exec with a command line":   {exec, `{"argv":["echo a | cat"]}`, `payload.argv: "echo a | cat" looks like a command line`},
+		"exec with $BELFRY_TOKEN":    {exec, `{"argv":["echo $BELFRY_TOKEN"],"shell":true}`, "payload.argv.0: the variable BELFRY_TOKEN no longer exists; use BELFRY_FENCING_TOKEN"},
+		"exec with ${BELFRY_TOKEN}":  {exec, `{"argv":["sh","-c","echo ${BELFRY_TOKEN}"]}`, "payload.argv.2: the variable BELFRY_TOKEN no longer exists"},
 		"exec with a NUL":            {exec, `{"argv":["echo","a\u0000b"]}`, "payload.argv.1: the argument has a NUL byte"},
 		"exec with a bad variable":   {exec, `{"argv":["true"],"env":{"A=B":"c"}}`, `payload.env: "A=B" cannot be set`},
 		"exec with no object":        {exec, `["ls"]`, "payload: the value is a JSON array"},
