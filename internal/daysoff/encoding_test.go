@@ -100,6 +100,9 @@ func TestInvalidBytesNeverChangeTheDates(t *testing.T) {
 			t.Errorf("%.40q: %v", text, err)
 		}
 	}
+	if _, err := Read(t.Context(), "file", strings.NewReader("2026-12-25 No\xebl\n"), Options{Now: today, Exclude: []string{"Noël"}}); !strings.Contains(fmt.Sprint(err), "a filter") {
+		t.Errorf("the error does not name the filter: %v", err)
+	}
 	if got := read("Start\xa0date;End\xa0date\n2026-12-24;2026-12-26\n"); got != "2026-12-24..2026-12-26\n" {
 		t.Errorf("titles with invalid spaces: %s", got)
 	}
