@@ -45,6 +45,7 @@ type Scheduler struct {
 	debounced     debounceQueue
 	taskIDs       keyspace.TaskIDs
 	fewJobs       atomic.Bool // the last survey could read all jobs
+	peersChecked  atomic.Bool
 
 	mu       sync.Mutex
 	handlers map[string]Handler

@@ -78,10 +78,7 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 	defer idle.Stop()
 
 	a := syncAttempt{jobSet: set, declaration: d, progressed: func() { idle.Reset(d.opts.Timeout) }}
-	var err error
-	if set.scheduler.pod.Load() == nil { // a pod that Run will refuse must change no job
-		err = set.scheduler.checkPeers(ctx, a.progressed)
-	}
+	err := set.scheduler.checkPeers(ctx, a.progressed) // a pod that Run will refuse must change no job
 	if err == nil {
 		err = a.run(ctx)
 	}

@@ -66,10 +66,15 @@ func (s *Scheduler) FinishUpgrade(ctx context.Context) error {
 	return s.auditOther(ctx, AuditBackend, "level", "upgraded", fmt.Sprint("to level ", u.Latest))
 }
 
-// checkPeers returns an [olderPodsError] if a pod is running that this version cannot work with.
+// checkPeers returns an [olderPodsError] if a pod is running that this version cannot work with. A check
+// that has passed is not repeated, because it can take seconds.
 func (s *Scheduler) checkPeers(ctx context.Context, progressed func()) error {
+	if s.peersChecked.Load() {
+		return nil
+	}
 	pods, err := fleet.UnsupportedPods(ctx, s.store, s.clock, progressed)
 	if len(pods) == 0 {
+		s.peersChecked.CompareAndSwap(false, err == nil)
 		return err
 	}
 	return olderPodsError("cannot start while pods older than belfry 0.6.0 are running: " + strings.Join(pods, ", ") +

@@ -109,18 +109,23 @@ func TestPodRefusesToStartBesideAnUnsupportedPod(t *testing.T) {
 func TestRefusedPodChangesNoJob(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
 		kill := simulatePod(c, "ancient", heartbeat050)
+		client := c.Client()
 		jobs := []core.Job{{ID: "report", Handler: "work", Schedule: core.Every(time.Hour)}}
 		opts := &core.SyncOptions{Timeout: 2 * time.Second} // shorter than the wait for a killed pod's heartbeat
-		if _, err := c.Client().Sync(t.Context(), "app", jobs, opts); !errors.Is(err, core.ErrConflict) {
+		if _, err := client.Sync(t.Context(), "app", jobs, opts); !errors.Is(err, core.ErrConflict) {
 			t.Errorf("Sync returned %v", err)
 		}
-		if _, err := c.Client().Job(t.Context(), "report"); !errors.Is(err, core.ErrNotFound) {
+		if _, err := client.Job(t.Context(), "report"); !errors.Is(err, core.ErrNotFound) {
 			t.Errorf("after the refusal, Job returned %v", err)
 		}
 
 		kill()
-		if r, err := c.Client().Sync(t.Context(), "app", jobs, opts); err != nil || len(r.Jobs) != 1 {
+		if r, err := client.Sync(t.Context(), "app", jobs, opts); err != nil || len(r.Jobs) != 1 {
 			t.Errorf("beside a killed pod, Sync returned %+v, %v", r, err)
+		}
+		began := time.Now()
+		if _, err := client.Sync(t.Context(), "app", jobs, opts); err != nil || time.Since(began) > time.Second {
+			t.Errorf("the next Sync returned %v after %v", err, time.Since(began))
 		}
 	})
 }
