@@ -7,8 +7,8 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // authorize returns an error unless access allows the request's events on the job as it is stored

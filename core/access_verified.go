@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A tokenCache remembers which tokens it has verified, so that they can read the metrics while the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 const (

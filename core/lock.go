@@ -10,7 +10,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -18,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A Lock is a named distributed lock held by this pod. Its methods are safe for concurrent use.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // An OutcomeQuery filters the outcomes returned by [Scheduler.Outcomes]. Empty fields apply no

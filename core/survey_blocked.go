@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/duty"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // maxSets is the number of sets that one Scheduler can declare. Each set takes space in the pod's

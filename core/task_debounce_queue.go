@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A debounceQueue lets a client send one debounced call for a task at a time. Of the calls that

@@ -12,9 +12,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 	"github.com/belfry-io/belfry/internal/base/requestkey"
 )
 

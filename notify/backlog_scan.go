@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -53,7 +54,7 @@ func (n *Notifier) scanBacklog(ctx context.Context, m *state, found []summary, x
 		for _, r := range n.uninformed(alert) {
 			if notice := s.noticeFor(r, tasks, x); notice != nil {
 				n.enqueue(m, []Notice{*notice})
-				alert.Scan.Labels = withEntry(alert.Scan.Labels, r.Name, notice.Labels)
+				alert.Scan.Labels = lazymap.Set(alert.Scan.Labels, r.Name, notice.Labels)
 			}
 		}
 	}
@@ -148,9 +149,9 @@ func (at *backlogScan) next(ctx context.Context, s *core.Scheduler, filter core.
 	case err != nil:
 		return nil, err
 	case cursor == "":
-		at.Ended = withEntry(at.Ended, filter.State, at.At)
+		at.Ended = lazymap.Set(at.Ended, filter.State, at.At)
 	default:
-		at.Cursors = withEntry(at.Cursors, filter.State, cursor)
+		at.Cursors = lazymap.Set(at.Cursors, filter.State, cursor)
 	}
 	return tasks, nil
 }
@@ -158,13 +159,4 @@ func (at *backlogScan) next(ctx context.Context, s *core.Scheduler, filter core.
 // restart begins a new pass for a new notice. The given receivers have only an earlier notice.
 func (at *backlogScan) restart(receivers []string) {
 	*at = backlogScan{At: at.At, Outdated: slices.Clone(receivers), Labels: at.Labels}
-}
-
-// withEntry sets a key in m, which may be nil, and returns the map.
-func withEntry[K comparable, V any](m map[K]V, key K, value V) map[K]V {
-	if m == nil {
-		m = map[K]V{}
-	}
-	m[key] = value
-	return m
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // maxIdleReads limits how many delivery jobs are read in one check although no notice waits for them.
@@ -28,9 +29,9 @@ func (d *delivery) recordDelivery(ctx context.Context, msg *Message) error {
 	defer d.m.mu.Unlock()
 	open := d.m.Deliveries[d.r.Name]
 	for i := range msg.Notices {
-		open = withEntry(open, msg.Notices[i].Job, d.r.deliveryID(msg))
+		open = lazymap.Set(open, msg.Notices[i].Job, d.r.deliveryID(msg))
 	}
-	d.m.Deliveries = withEntry(d.m.Deliveries, d.r.Name, open)
+	d.m.Deliveries = lazymap.Set(d.m.Deliveries, d.r.Name, open)
 	d.m.dequeue(d.r.Name, len(msg.Notices))
 	return d.saveBatches(ctx)
 }

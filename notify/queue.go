@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A pending is the queue of notices that a receiver has not accepted yet.
@@ -108,7 +110,7 @@ func (m *state) push(receiver string, notices []Notice) {
 	p.Notices = append(p.Notices, notices...)
 	m.Incidents.nameIncidents(p.Notices[len(p.Notices)-len(notices):])
 	p.condense(maxQueued)
-	m.Pending = withEntry(m.Pending, receiver, p)
+	m.Pending = lazymap.Set(m.Pending, receiver, p)
 	m.dirty = true
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
@@ -113,7 +114,7 @@ func (n *Notifier) saveProgress(ctx context.Context, m *state, receiver string, 
 	if m.dirty {
 		return n.save(ctx, m)
 	}
-	m.delivered = withEntry(m.delivered, receiver, m.delivered[receiver]+count)
+	m.delivered = lazymap.Set(m.delivered, receiver, m.delivered[receiver]+count)
 	data, err := json.Marshal(m.delivered)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -57,7 +58,7 @@ func (c *taskCheck) reportNew(ctx context.Context, m *state, receiver, pattern s
 	}
 	g.Total, g.partial = a.Count+g.Fresh, true
 	m.push(receiver, c.evaluate(ctx, pattern, &a, g))
-	m.Tasks = withEntry(m.Tasks, receiver, withEntry(m.Tasks[receiver], pattern, a))
+	m.Tasks = lazymap.Set(m.Tasks, receiver, lazymap.Set(m.Tasks[receiver], pattern, a))
 }
 
 // reportPass compares the alerts with a complete pass over the failed tasks.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 	"github.com/belfry-io/belfry/internal/base/tracelabel"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
@@ -121,7 +122,7 @@ func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state, x *
 		g := all[name][pattern]
 		if g == nil {
 			g = &taskGroup{}
-			all[name] = withEntry(all[name], pattern, g)
+			all[name] = lazymap.Set(all[name], pattern, g)
 		}
 		if g.Total++; ended.After(m.Tasks[name][pattern].Latest) {
 			g.Fresh++

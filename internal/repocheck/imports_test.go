@@ -57,6 +57,7 @@ func rules() []rule {
 		jobfield  = "internal/base/jobfield"
 		jobsyntax = "internal/base/jobsyntax"
 		jsontag   = "internal/base/jsontag"
+		lazymap   = "internal/base/lazymap"
 		membudget = "internal/base/membudget"
 		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
@@ -75,7 +76,7 @@ func rules() []rule {
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{cliptext, ctxtime, backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/jobsource", "internal/base/lanewait", verified, notifykey, "internal/base/prunetext", readonly, "internal/base/requestkey", secretref, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{cliptext, ctxtime, backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/jobsource", "internal/base/lanewait", lazymap, verified, notifykey, "internal/base/prunetext", readonly, "internal/base/requestkey", secretref, shutdown, timetext, topic, watchgap, jobsyntax},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
 		{dir: backlog},
@@ -84,6 +85,7 @@ func rules() []rule {
 		{dir: "internal/base/holdscope"},
 		{dir: "internal/base/jobsource"},
 		{dir: "internal/base/lanewait"},
+		{dir: lazymap},
 		{dir: jobfield, own: []string{jsontag}},
 		{dir: jsontag},
 		{dir: jobsyntax},
@@ -139,7 +141,7 @@ func rules() []rule {
 		{dir: collector, own: []string{"core", health, watch, jobsyntax}, external: []string{promlib}},
 		{dir: watch, own: []string{"core", health}},
 		{
-			dir: "notify", own: []string{ctxtime, "core", cliptext, explain, health, httponce, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{ctxtime, "core", cliptext, explain, health, httponce, lazymap, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}, tests: []string{"internal/base/requestkey"}},
@@ -388,7 +390,7 @@ func TestBaseIsBelowTheEngine(t *testing.T) {
 // coreLayers lists the packages of the engine from the bottom up. ARCHITECTURE.md describes them.
 func coreLayers() []string {
 	return []string{
-		"errs", "storetype", "simswitch", "lazymap", "clock", "format", "keyspace", "validate", // basics
+		"errs", "storetype", "simswitch", "clock", "format", "keyspace", "validate", // basics
 		"cron", "schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", "dispatch", "plan", // decisions, without I/O
 		"storeio", "records", "fleet", "duty", // store access
 		"admission", "slots", // decides from the heartbeats, without I/O

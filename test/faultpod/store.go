@@ -27,14 +27,11 @@ type faultyStore struct {
 type baseStore struct{ core.Store }
 
 func newFaultyStore(store core.Store, f *faults) *faultyStore {
-	const (
-		reads         = faultstore.Get | faultstore.Due | faultstore.List | faultstore.Sessions
-		sessionWrites = faultstore.OpenSession | faultstore.RenewSession | faultstore.EndSession
-	)
+	const reads = faultstore.Get | faultstore.Due | faultstore.List | faultstore.Sessions
 	wrapped := faultstore.Wrap(store,
 		faultstore.Rule{Methods: faultstore.Apply, If: faultstore.HasOps, Before: f.beforeApply, After: f.afterApply},
 		faultstore.Rule{Methods: reads, After: f.maybeDrop(errResponseLost)},
-		faultstore.Rule{Methods: sessionWrites, After: f.maybeDrop(errWriteUncertain)},
+		faultstore.Rule{Methods: faultstore.SessionWrites, After: f.maybeDrop(errWriteUncertain)},
 	)
 	s := &faultyStore{baseStore{wrapped}, wrapped, wrapped.(core.Adopter)} //nolint:forcetypeassert // every built-in store is an Adopter
 	if _, native := store.(*etcd.Store); !native {

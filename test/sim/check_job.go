@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A transition is one commit to a job's record, with the states before and after it.
@@ -373,7 +374,7 @@ func manualCause(c core.Cause) bool { return c == core.CauseManual || c == core.
 
 // checkSkipped checks that the cursor did not pass a fire time without recording a decision for it.
 func (s *transition) checkSkipped() {
-	from := laterOf(s.old.Cursor, s.new.Last.Add(time.Millisecond))
+	from := explain.Later(s.old.Cursor, s.new.Last.Add(time.Millisecond))
 	if s.new.Rev == s.old.Rev && s.new.Mode == "enabled" {
 		to := s.new.Cursor.Add(-time.Millisecond)
 		if s.new.Cursor.IsZero() {
@@ -451,7 +452,7 @@ func (s *transition) checkRestart() {
 	if s.catchesUp() && !s.adopts() && s.j.plan.At == 0 && s.old.Cursor.Before(from) {
 		from = s.old.Cursor
 	}
-	from = laterOf(from, s.new.Last.Add(time.Millisecond))
+	from = explain.Later(from, s.new.Last.Add(time.Millisecond))
 	if s.new.Cursor.IsZero() {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A joinWatch holds what the checks of joins know about a job (rule R45).
@@ -68,7 +69,7 @@ func (s *transition) trackDeliveries(to *jobWatch) {
 		whole := e.AllPods || !s.j.everyPod
 		owed := visible && e.Kind == core.Succeeded && whole
 		watch.unused = append(watch.unused, upstreamSuccess{job: s.j.id, entry: e.ID, nominal: nominal, committed: time.Now(), owed: owed, backfill: e.Backfill})
-		watch.newest = laterOf(watch.newest, nominal)
+		watch.newest = explain.Later(watch.newest, nominal)
 	}
 	for i := range watch.unused {
 		if u := &watch.unused[i]; u.job == s.j.id && !pending(s.new.Outbox, u.entry) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
@@ -65,9 +66,9 @@ func (m *dispatchModel) checkJobWait(j *modelJob, now time.Time) {
 		if p.freeSince.IsZero() {
 			continue
 		}
-		since := laterOf(j.readySince, p.freeSince)
+		since := explain.Later(j.readySince, p.freeSince)
 		if j.Group == "" {
-			since = laterOf(since, p.keptAt)
+			since = explain.Later(since, p.keptAt)
 		}
 		idle, bound := now.Sub(since), m.jobBound(j, since)
 		m.longestJobIdle = max(m.longestJobIdle, idle)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const burstPriority = -2 // of the recurring jobs
@@ -79,7 +80,7 @@ func (d *dispatchSim) putJobs(jobs []*modelJob, text string) {
 
 // excuseUntil records that the job need not start a run for any fire time up to t.
 func (j *modelJob) excuseUntil(t time.Time) {
-	j.due = laterOf(j.due, j.Schedule.Next(t))
+	j.due = explain.Later(j.due, j.Schedule.Next(t))
 	j.readySince = time.Time{}
 }
 

@@ -5,6 +5,8 @@ package sim
 import (
 	"fmt"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A taskPlace is what the model knows about a task's position in its group.
@@ -21,8 +23,8 @@ func (m *dispatchModel) placeAt(called, at time.Time) taskPlace {
 	margin := m.clockError()
 	return taskPlace{
 		called: called, returned: time.Now(),
-		earliest: laterOf(at, called.Add(-margin)).Add(-time.Millisecond),
-		latest:   laterOf(at, time.Now().Add(margin)).Add(time.Millisecond),
+		earliest: explain.Later(at, called.Add(-margin)).Add(-time.Millisecond),
+		latest:   explain.Later(at, time.Now().Add(margin)).Add(time.Millisecond),
 	}
 }
 
@@ -48,7 +50,7 @@ func (t *modelTask) precedes(other *modelTask) bool {
 
 // mayHaveExpired reports whether the task's deadline may have ended it.
 func (m *dispatchModel) mayHaveExpired(t *modelTask) bool {
-	return !t.Deadline.IsZero() && laterOf(time.Now(), t.retryAt).Add(m.inFlight()).After(t.Deadline)
+	return !t.Deadline.IsZero() && explain.Later(time.Now(), t.retryAt).Add(m.inFlight()).After(t.Deadline)
 }
 
 // checkOrder checks that a starting task passes no other.

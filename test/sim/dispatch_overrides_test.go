@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A modelOverride is one setting, with the bounds of its stored lifetime. Each time is zero until the
@@ -97,7 +98,7 @@ func (d *dispatchSim) setOverride(r *rand.Rand, setting core.Override) {
 	}
 	set := func() {
 		d.overrides = append(d.overrides, o)
-		text := fmt.Sprintf("override of %s: limit %d, rate %v, hold %t, until %s", o.Group+o.Queue, o.Limit, o.Rate, o.Hold, d.stamp(laterOf(o.Until, d.start)))
+		text := fmt.Sprintf("override of %s: limit %d, rate %v, hold %t, until %s", o.Group+o.Queue, o.Limit, o.Rate, o.Hold, d.stamp(explain.Later(o.Until, d.start)))
 		d.call(d.lanes[o.Group], text, func(ctx context.Context) error {
 			_, err := d.operator.SetOverride(ctx, o.Override)
 			return err

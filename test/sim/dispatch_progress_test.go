@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 const (
@@ -81,7 +83,7 @@ func (m *dispatchModel) exceedsMemory() bool {
 
 // disturb records a fault that may stop all progress for the given time.
 func (m *dispatchModel) disturb(blocked time.Duration) {
-	m.blockedUntil = laterOf(m.blockedUntil, time.Now().Add(blocked))
+	m.blockedUntil = explain.Later(m.blockedUntil, time.Now().Add(blocked))
 	m.disturbedUntil = m.blockedUntil.Add(recoveryTime)
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -130,7 +131,7 @@ func (d *dispatchSim) run() {
 	for _, o := range d.overrides {
 		d.clearOverride(o)
 	}
-	for len(d.open) > 0 && time.Since(laterOf(d.lastStart, d.disturbedUntil)) < lostAfter && !d.reported["repeat"] {
+	for len(d.open) > 0 && time.Since(explain.Later(d.lastStart, d.disturbedUntil)) < lostAfter && !d.reported["repeat"] {
 		d.sleep(time.Second)
 	}
 	d.sleep(2 * time.Second) // a finished task must not run again

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/watchgap"
+	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -39,7 +40,7 @@ func (d *dispatchSim) connect(name string) *replicaConn {
 func (c *replicaConn) advance(t time.Time) time.Time {
 	c.replicaMu.Lock()
 	defer c.replicaMu.Unlock()
-	c.position = laterOf(c.position, t)
+	c.position = explain.Later(c.position, t)
 	return c.position
 }
 

@@ -8,6 +8,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A netEnd is one side of a connection. All its fields are guarded by the network's lock.
@@ -136,7 +138,7 @@ func (e *netEnd) Write(p []byte) (int, error) {
 // send queues a segment for the peer. The caller holds the lock.
 func (e *netEnd) send(data []byte) {
 	to := e.peer
-	to.last = laterOf(time.Now().Add(e.network.delay(e.local, e.remote)), to.last)
+	to.last = explain.Later(time.Now().Add(e.network.delay(e.local, e.remote)), to.last)
 	to.arriving = append(to.arriving, segment{to.last, data})
 	to.notify()
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A server is the simulated store. It keeps the last few seconds of versions of each record, so
@@ -83,7 +84,7 @@ func (s *server) slot(n float64) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	s.busy = laterOf(s.busy, now)
+	s.busy = explain.Later(s.busy, now)
 	if s.rate > 0 {
 		s.busy = s.busy.Add(time.Duration(n / s.rate * float64(time.Second)))
 	}
@@ -94,7 +95,7 @@ func (s *server) slot(n float64) time.Duration {
 func (s *server) stall(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.busy = laterOf(s.busy, time.Now().Add(d))
+	s.busy = explain.Later(s.busy, time.Now().Add(d))
 }
 
 // newest returns the current version of the record.

@@ -184,14 +184,6 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// laterOf returns the later of two times, or a if they are equal.
-func laterOf(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
 // pause sleeps for d and returns true. It returns false early if the simulation ends.
 func (w *world) pause(d time.Duration) bool {
 	t := time.NewTimer(d)

@@ -8,9 +8,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // The pauses of an ejected pod between two trials (R47).

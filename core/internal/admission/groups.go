@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A pod remembers the failures of up to maxGroups groups in each class, until groupMemory after the latest.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // FailingAfter is the number of consecutive failures from which a class counts as failing on a pod (R47).

@@ -9,8 +9,8 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // Probation is how long a run must leave its pod alive before other runs stop waiting for it (R49).

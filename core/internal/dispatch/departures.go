@@ -3,7 +3,7 @@ package dispatch
 import (
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // departureMemory is the least time for which a departure is remembered. It covers a read in flight

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // Many pods receive each offer, so a pod sends few unless the others take them. In each period, a

@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 	"github.com/belfry-io/belfry/internal/base/topic"
 )
 

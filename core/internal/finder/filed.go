@@ -9,9 +9,9 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A delayed task is filed into its lane at least a minute before it is due (R28), but not during a

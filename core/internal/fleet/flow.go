@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // FlowSeconds is the length of the window over which a pod counts the attempts of tasks.

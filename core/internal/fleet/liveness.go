@@ -11,10 +11,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A Peer is this pod's record of one session in the cluster.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A profileTable holds the profiles of all sessions of a listing, in the order of their IDs. It is immutable.

@@ -2,7 +2,7 @@ package fleet
 
 import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // Stuck counts a pod's handlers that ignore their cancellation (R48). The JSON names are part of the

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A Chooser decides which lane gets a free worker (R37). T is the caller's type for a lane.

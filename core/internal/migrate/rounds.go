@@ -11,11 +11,11 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // rounds does the part of a migration that cannot wait for the scan. Each round moves the jobs that

@@ -9,9 +9,9 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // A sessionWatch tracks the sessions of one store for a migration. Like a pod, it ends a session

@@ -7,8 +7,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // heldAdmission connects the event loop to the admission controller (R46).

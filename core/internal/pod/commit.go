@@ -6,12 +6,12 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/liveoutput"
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // add computes the job's next state transition and adds the resulting change, if any, to b.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 const (

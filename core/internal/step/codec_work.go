@@ -3,7 +3,7 @@ package step
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // storedWorks holds the Work of the recent outcomes that are not regular, by fire time. It is a top-level

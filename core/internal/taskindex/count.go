@@ -9,9 +9,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
-	"github.com/belfry-io/belfry/core/internal/lazymap"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // Counts holds the figures of one queue. They are fractions because an entry of a sample stands for

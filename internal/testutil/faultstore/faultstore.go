@@ -36,7 +36,8 @@ const (
 	Watch  // the subscription
 	Notify // one notification of Watch, which Refuse or LoseRequest drops
 
-	Requests = Watch - 1 // all methods except Watch and Notify
+	SessionWrites = OpenSession | RenewSession | EndSession
+	Requests      = Watch - 1 // all methods except Watch and Notify
 )
 
 // A Call is one request and its reply. Only the fields of its method are set.

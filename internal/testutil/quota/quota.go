@@ -26,10 +26,9 @@ func New(store core.Store) *Store { return While(store, new(atomic.Bool)) }
 // While wraps a store so that it is full while full is set. The result has none of the store's
 // optional interfaces.
 func While(store core.Store, full *atomic.Bool) *Store {
-	const sessionWrites = faultstore.OpenSession | faultstore.RenewSession | faultstore.EndSession
 	s := &Store{Full: full}
 	s.Store = faultstore.Wrap(struct{ core.Store }{store},
-		faultstore.Rule{Methods: faultstore.Apply | sessionWrites, While: full, If: s.rejects, Refuse: core.ErrFull})
+		faultstore.Rule{Methods: faultstore.Apply | faultstore.SessionWrites, While: full, If: s.rejects, Refuse: core.ErrFull})
 	return s
 }
 
