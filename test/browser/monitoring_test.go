@@ -21,7 +21,7 @@ func TestRelease_HoldFormKeepsStrictness(t *testing.T) {
 	v.do("the preset follows the queue", queue("other"), checked(false), queue(""), checked(true))
 	v.do("extend", typeIn("dialog [name=reason]", "extended"), submit, closed, see("extended (strict"))
 	v.do("weaken", click("[data-do=hold]"), click(box), typeIn("dialog [name=reason]", "checked"), checked(false), submit, closed,
-		see("checked (notifications and the job belfry:heartbeat continue)"))
+		see("checked (notifications and the job belfry:heartbeat continue)"), see("is no longer strict"))
 	v.checkScriptErrors()
 }
 

@@ -91,7 +91,8 @@ export class LogSource {
 	async #read(line, limit = perPage) {
 		const { q } = this.query;
 		const attempt = this.log?.attempt || this.query.attempt;
-		return api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit })}`);
+		const got = await api('GET', `${this.runPath}/log?${search({ attempt, line, q, context: q && contextLines, limit })}`);
+		return { styled: [], ...got }; // a page without lines omits the member
 	}
 
 	// open loads the first rows. The log of a running attempt opens at its end.

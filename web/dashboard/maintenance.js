@@ -1,6 +1,6 @@
 // The Maintenance page: holds and cordons.
 import { h, api, path, poll, instant, plural, button } from './lib.js';
-import { ask, field, toast } from './dialog.js';
+import { ask, field, report, toast } from './dialog.js';
 import { can, scopesOf } from './access.js';
 
 let pods = [];
@@ -76,8 +76,8 @@ function hold() {
 	];
 	ask('Hold new starts', fields, 'Hold', async v => {
 		const until = v.until ? instant(v.until) : undefined;
-		await api('PUT', 'maintenance/hold', { reason: v.reason, queue: v.queue.trim(), strict: strict.checked, until });
-		toast('The hold has started');
+		const { warnings } = await api('PUT', 'maintenance/hold', { reason: v.reason, queue: v.queue.trim(), strict: strict.checked, until });
+		report('The hold has started', warnings);
 	}, preset);
 }
 
