@@ -17,7 +17,7 @@ import (
 // all that belongs to it, such as a command's flags. No entry excuses a changed value in stored data.
 var breaks = []string{
 	"literal_body", "literal_stdin", "unrestricted_params", "warning", "pod --strict", "job import --strict", "import timer --union",
-	"upgrade undo", "core.Upgrader", "ignored_by", "outdated",
+	"upgrade undo", "core.Upgrader", "ignored_by", "outdated", "pod-outdated",
 	"pod --leader", "web.Metrics", "web.NewMetrics",
 }
 
