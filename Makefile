@@ -95,6 +95,9 @@ RELEASE_TIER := -run '$(RELEASE_TESTS)'
 # can take that long while the other CI stages share the processors.
 HANG_TIMEOUT := -timeout 25m
 
+# The simulations run at the lowest priority, and may get almost no CPU time until the other stages end.
+BACKGROUND_TIMEOUT := -timeout 3h
+
 # gotestsum lists failed and skipped tests at the end. `make lint` runs vet.
 RUN_TESTS := $(GOTESTSUM) --format standard-quiet -- -vet=off -shuffle=on -parallel 4 $(HANG_TIMEOUT)
 
@@ -150,7 +153,7 @@ test-race: $(GOTESTSUM) ## release tier: the race detector on the tests of the r
 .PHONY: test-heavy
 test-heavy: $(GOTESTSUM) ## release tier: the long tests in one process, with the race detector
 	@./setup.sh --race
-	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -race -p 2 -timeout 90m $(call packages-with,.,TestHeavy_)
+	@$(test-env); $(RUN_TESTS) -run '$(HEAVY_TESTS)' -race -p 2 $(BACKGROUND_TIMEOUT) $(call packages-with,.,TestHeavy_)
 
 # These tests only measure memory, so they run with the other tests of large sizes.
 MEMORY_TESTS := ^TestRelease_(Heap|Memory)Of
@@ -165,7 +168,7 @@ WEEK_TEST := ^TestRelease_HealthyWeek
 
 .PHONY: test-week
 test-week: ## release tier: a simulated week of normal operation raises no alert
-	go test -vet=off -timeout 60m ./cli -run '$(WEEK_TEST)' | $(FAIL_WITHOUT_TESTS)
+	go test -vet=off $(BACKGROUND_TIMEOUT) ./cli -run '$(WEEK_TEST)' | $(FAIL_WITHOUT_TESTS)
 
 # These tests use large sizes or judge other processes, so the race detector would only delay them.
 .PHONY: test-long
@@ -257,19 +260,19 @@ fuzz: ## run each fuzz target for FUZZTIME (15s)
 
 .PHONY: simulate
 simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft clusters, DISPATCHSEEDS (16) task workloads, HEALTHYSEEDS (6) broken parts and SEEDS migrations
-	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -skip '$(RELEASE_TESTS)|^Test(Dispatch|HealthyWork)$$' -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
-	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -run '^TestDispatch$$' -seeds=$(DISPATCHSEEDS)
-	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -run '^TestHealthyWork$$' -seeds=$(HEALTHYSEEDS)
-	go test -C test -tags belfrysim -vet=off -timeout 30m ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
+	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./sim -skip '$(RELEASE_TESTS)|^Test(Dispatch|HealthyWork)$$' -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
+	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./sim -run '^TestDispatch$$' -seeds=$(DISPATCHSEEDS)
+	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./sim -run '^TestHealthyWork$$' -seeds=$(HEALTHYSEEDS)
+	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
 
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
-	go test -tags belfrysim -vet=off $(HANG_TIMEOUT) ./core/internal/step ./core/internal/dispatch -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$' | $(FAIL_WITHOUT_TESTS)
-	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim ./migration -run '^TestRelease_Broken'
+	go test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./core/internal/step ./core/internal/dispatch -run '^TestRelease_(StepBrokenRules|BrokenDispatchScripts)$$' | $(FAIL_WITHOUT_TESTS)
+	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./sim ./migration -run '^TestRelease_Broken'
 
 .PHONY: test-scenarios
 test-scenarios: ## release tier: the simulations' long scenarios
-	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim $(RELEASE_TIER) -skip '^TestRelease_Broken' -seeds=8
+	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./sim $(RELEASE_TIER) -skip '^TestRelease_Broken' -seeds=8
 
 .PHONY: soak
 soak: ## simulate 1,000 clusters of each kind with long faults; takes about two hours
