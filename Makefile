@@ -95,7 +95,7 @@ RELEASE_TIER := -run '$(RELEASE_TESTS)'
 # can take that long while the other CI stages share the processors.
 HANG_TIMEOUT := -timeout 25m
 
-# The simulations run at the lowest priority, and may get almost no CPU time until the other stages end.
+# The release tier runs some targets at the lowest priority, so they may get almost no CPU time for hours.
 BACKGROUND_TIMEOUT := -timeout 3h
 
 # gotestsum lists failed and skipped tests at the end. `make lint` runs vet.
@@ -260,10 +260,10 @@ fuzz: ## run each fuzz target for FUZZTIME (15s)
 
 .PHONY: simulate
 simulate: ## simulate SEEDS (200) random clusters, MEMBERSEEDS (10) Raft clusters, DISPATCHSEEDS (16) task workloads, HEALTHYSEEDS (6) broken parts and SEEDS migrations
-	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./sim -skip '$(RELEASE_TESTS)|^Test(Dispatch|HealthyWork)$$' -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
-	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./sim -run '^TestDispatch$$' -seeds=$(DISPATCHSEEDS)
-	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./sim -run '^TestHealthyWork$$' -seeds=$(HEALTHYSEEDS)
-	go test -C test -tags belfrysim -vet=off $(BACKGROUND_TIMEOUT) ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -skip '$(RELEASE_TESTS)|^Test(Dispatch|HealthyWork)$$' -seeds=$(SEEDS) -raft=$(MEMBERSEEDS)
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -run '^TestDispatch$$' -seeds=$(DISPATCHSEEDS)
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./sim -run '^TestHealthyWork$$' -seeds=$(HEALTHYSEEDS)
+	go test -C test -tags belfrysim -vet=off -timeout 30m ./migration -run '^TestSimulation$$' -seeds=$(SEEDS)
 
 .PHONY: test-broken
 test-broken: ## release tier: break the rules of the engine one at a time, and check that the tests notice
