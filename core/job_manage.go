@@ -46,6 +46,11 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 		}
 		valid = append(valid, &jobs[i])
 	}
+	if len(valid) > 0 && len(s.Handlers()) > 0 { // a pod that Run will refuse must change no job
+		if err := s.checkPeers(ctx, func() {}); err != nil {
+			return errors.Join(errs.err(), fmt.Errorf("put jobs: %w", err))
+		}
+	}
 
 	room := make([]request, min(len(valid), putPage)) // requests are large, so all pages reuse this slice
 	for page := range slices.Chunk(valid, putPage) {

@@ -45,7 +45,7 @@ type Scheduler struct {
 	debounced     debounceQueue
 	taskIDs       keyspace.TaskIDs
 	fewJobs       atomic.Bool // the last survey could read all jobs
-	peersChecked  atomic.Bool
+	peersChecked  atomic.Bool // checkPeers has found no unsupported pod
 
 	mu       sync.Mutex
 	handlers map[string]Handler

@@ -73,12 +73,15 @@ func (s *Scheduler) checkPeers(ctx context.Context, progressed func()) error {
 		return nil
 	}
 	pods, err := fleet.UnsupportedPods(ctx, s.store, s.clock, progressed)
-	if len(pods) == 0 {
-		s.peersChecked.CompareAndSwap(false, err == nil)
+	if err != nil {
 		return err
 	}
-	return olderPodsError("cannot start while pods older than belfry 0.6.0 are running: " + strings.Join(pods, ", ") +
-		"; upgrade them to 0.6.0 first, or stop them")
+	if len(pods) > 0 {
+		return olderPodsError("cannot start while pods older than belfry 0.6.0 are running: " + strings.Join(pods, ", ") +
+			"; upgrade them to 0.6.0 first, or stop them")
+	}
+	s.peersChecked.Store(true)
+	return nil
 }
 
 // An olderPodsError is a refusal that names the pods that are too old.

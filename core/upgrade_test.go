@@ -115,6 +115,10 @@ func TestRefusedPodChangesNoJob(t *testing.T) {
 		if _, err := client.Sync(t.Context(), "app", jobs, opts); !errors.Is(err, core.ErrConflict) {
 			t.Errorf("Sync returned %v", err)
 		}
+		client.Handle("work", func(context.Context, core.Run) error { return nil })
+		if err := client.Put(t.Context(), jobs...); !errors.Is(err, core.ErrConflict) {
+			t.Errorf("Put returned %v", err)
+		}
 		if _, err := client.Job(t.Context(), "report"); !errors.Is(err, core.ErrNotFound) {
 			t.Errorf("after the refusal, Job returned %v", err)
 		}
