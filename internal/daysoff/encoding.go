@@ -19,14 +19,13 @@ func (b *builder) checkListEncoding(text []byte) {
 	noText := textfile.Check(text)
 	switch {
 	case noText == nil:
-	case strings.ContainsFunc(strings.Join(slices.Concat(b.include, b.exclude), ""), isNotASCII):
-		noText.Remedy += ", so that a filter with letters outside ASCII can match"
-		fallthrough
 	case len(b.errs) > 0:
 		b.errs = slices.Insert(b.errs, 0, b.encodingError(noText))
+	case strings.ContainsFunc(strings.Join(slices.Concat(b.include, b.exclude), ""), isNotASCII):
+		noText.Remedy += ", so that a filter with letters outside ASCII can match"
+		b.errs = append(b.errs, b.encodingError(noText))
 	default:
-		line := strings.Split(string(text), "\n")[noText.Line-1]
-		b.warn("the file is not UTF-8, so some letters of the names are lost (to keep them, save it as UTF-8)", strings.TrimSpace(line))
+		b.warn("the file is not UTF-8, so some letters of the names are lost (to keep them, save it as UTF-8)", strings.TrimSpace(noText.Text))
 	}
 }
 

@@ -16,6 +16,7 @@ func (e *TooLargeError) Error() string {
 // A NoTextError reports a line that is not UTF-8 text.
 type NoTextError struct {
 	Line    int
+	Text    string // the line, if its problem is invalid UTF-8
 	Problem string // completes a sentence that starts with "line N"
 	Remedy  string
 }

@@ -76,7 +76,7 @@ func Check(text []byte) *NoTextError {
 	for line := range bytes.Lines(text) {
 		number++
 		if !utf8.Valid(line) {
-			return &NoTextError{Line: number, Problem: "is not UTF-8", Remedy: "save the file as UTF-8"}
+			return &NoTextError{Line: number, Text: string(line), Problem: "is not UTF-8", Remedy: "save the file as UTF-8"}
 		}
 	}
 	if bytes.HasSuffix(text, []byte("\x1a")) { // it would become a part of the last value
