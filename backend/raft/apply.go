@@ -80,6 +80,9 @@ func (s *Store) send(ctx context.Context, ops []core.Op) (core.Applied, error) {
 	for first := true; first || len(ops) > 0; first = false {
 		n := opsPerEntry(ops)
 		a, err := s.write(ctx, ops[:n])
+		if n == 0 && errors.Is(err, core.ErrUncertain) { // an empty batch only reads the clock, so the next leader can answer it
+			a, err = s.write(ctx, nil)
+		}
 		switch {
 		case err == nil:
 			all.Now, all.Epoch, all.Server = table.Time(a.Now), a.Position.Epoch, a.Server

@@ -1,9 +1,11 @@
 package compat_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -25,15 +27,17 @@ var producedGroups = []struct {
 // A producer enqueues tasks one after another, in each of [producedGroups] in turn.
 type producer struct {
 	x        *scenario
+	released string // the binary of the latest release, if the producer uses it
 	cancel   context.CancelFunc
 	enqueued chan struct{}       // closed at the end
 	tasks    map[string][]string // job IDs by group, in the order of enqueuing
 }
 
-// startProducer starts a producer that uses the binaries in turn.
-func (x *scenario) startProducer(bins ...string) *producer {
+// startProducer starts a producer that uses the two binaries in turn, or only current if released is empty.
+func (x *scenario) startProducer(released, current string) *producer {
+	bins := []string{cmp.Or(released, current), current}
 	ctx, cancel := context.WithCancel(x.t.Context())
-	p := &producer{x: x, cancel: cancel, enqueued: make(chan struct{}), tasks: map[string][]string{}}
+	p := &producer{x: x, released: released, cancel: cancel, enqueued: make(chan struct{}), tasks: map[string][]string{}}
 	x.t.Cleanup(p.stop)
 	go func() {
 		defer close(p.enqueued)
@@ -53,7 +57,12 @@ func (p *producer) enqueue(t *testing.T, bin string, i int) bool {
 	id, group := fmt.Sprint("produced", 99999-i), producedGroups[i%len(producedGroups)] // the IDs sort against the order
 	line := fmt.Sprintf("task enqueue --id %s --queue %s --group %s --ordered=%t -- sh %s alone %[3]s",
 		id, group.queue, group.name, group.ordered, filepath.Join(p.x.dir, "program"))
-	if a := call(t, bin, p.x.dir, p.x.s.client, line); a.code != 0 {
+	a := call(t, bin, p.x.dir, p.x.s.client, line)
+	if bin == p.released && strings.Contains(a.errors, "may or may not have been applied") {
+		// Version 0.6.0 gives up if a Raft leader stops while it reads the clock. The ID makes a repeat safe.
+		a = call(t, bin, p.x.dir, p.x.s.client, line)
+	}
+	if a.code != 0 {
 		t.Errorf("%s %s: exit code %d\n%s%s", filepath.Base(bin), line, a.code, a.out, a.errors)
 		return false
 	}
