@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 const auditStream = "audit"
 
-// KeepAudit stores entries of the audit log. Pass it to [core.Scheduler.ArchiveAudit].
-func (w *Writer) KeepAudit(ctx context.Context, entries []core.AuditEntry) error {
+// KeepAudit stores entries of the audit log. Pass it to [admin.Client.ArchiveAudit].
+func (w *Writer) KeepAudit(ctx context.Context, entries []admintype.AuditEntry) error {
 	list := make([]Entry, len(entries))
 	for i := range entries {
 		data, err := json.Marshal(&entries[i])
@@ -26,12 +28,12 @@ func (w *Writer) KeepAudit(ctx context.Context, entries []core.AuditEntry) error
 	return w.archive.Append(ctx, auditStream, list)
 }
 
-// Audit is like [core.Scheduler.Audit], but it also returns the entries in the archives of r. The argument r
+// Audit is like [admin.Client.Audit], but it also returns the entries in the archives of r. The argument r
 // must be an [Archive], a [Finder] or nil. If an archive cannot be read, the last item is an error.
-func Audit(ctx context.Context, s *core.Scheduler, r Reader, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
-	return func(yield func(core.AuditEntry, error) bool) {
+func Audit(ctx context.Context, s *core.Scheduler, r Reader, q admintype.AuditQuery) iter.Seq2[admintype.AuditEntry, error] {
+	return func(yield func(admintype.AuditEntry, error) bool) {
 		archives, missing := archivesOf(ctx, r)
-		lists := []iter.Seq2[core.AuditEntry, error]{s.Audit(ctx, q)}
+		lists := []iter.Seq2[admintype.AuditEntry, error]{admin.New(s).Audit(ctx, q)}
 		var unreadable error
 		for _, a := range archives {
 			lists = append(lists, unlessUnreadable(a, a.audit(ctx, q), &unreadable))
@@ -52,7 +54,7 @@ func Audit(ctx context.Context, s *core.Scheduler, r Reader, q core.AuditQuery) 
 			}
 		}
 		if err := errors.Join(missing, unreadable); err != nil {
-			yield(core.AuditEntry{}, err)
+			yield(admintype.AuditEntry{}, err)
 		}
 	}
 }
@@ -75,18 +77,18 @@ func archivesOf(ctx context.Context, r Reader) ([]*Archive, error) {
 	return nil, nil
 }
 
-func (a *Archive) audit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
-	return func(yield func(core.AuditEntry, error) bool) {
+func (a *Archive) audit(ctx context.Context, q admintype.AuditQuery) iter.Seq2[admintype.AuditEntry, error] {
+	return func(yield func(admintype.AuditEntry, error) bool) {
 		for stored, err := range a.Entries(ctx, auditStream, q.Since, q.Until) {
-			var e core.AuditEntry
+			var e admintype.AuditEntry
 			if err == nil {
 				err = json.Unmarshal(stored.Data, &e)
 			}
-			if (err != nil || q.Matches(&e) && e.Visible(ctx)) && !yield(e, err) {
+			if (err != nil || q.Matches(&e) && admin.AuditVisible(ctx, &e)) && !yield(e, err) {
 				return
 			}
 		}
 	}
 }
 
-func compareAuditEntries(a, b core.AuditEntry) int { return a.Time.Compare(b.Time) }
+func compareAuditEntries(a, b admintype.AuditEntry) int { return a.Time.Compare(b.Time) }

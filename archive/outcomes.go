@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 const (
@@ -32,7 +32,7 @@ func belongsTo(trigger, job string) bool {
 func recordOf(o *core.Outcome) (record, error) {
 	short := *o
 	if len(o.Output) > outcomeOutput {
-		short.Output, short.Wrote = cliptext.Tail(o.Output, outcomeOutput), max(o.Wrote, int64(len(o.Output)))
+		short.Output, short.Wrote = textutil.Tail(o.Output, outcomeOutput), max(o.Wrote, int64(len(o.Output)))
 	}
 	data, err := json.Marshal(&short)
 	return record{Entry{ID: o.Trigger.String(), Time: o.Ended, Data: data}, shardOf(originOf(o.Job))}, err

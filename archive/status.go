@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // stallAfter is how long an upload may take before the archive counts as failing. An S3 request
@@ -78,8 +78,8 @@ func (h *health) noteDropped(size int64, cause error) {
 
 // Status reports whether the archive accepts this writer's data and keeps its limits. [Writer.Start]
 // publishes the status in the pod's heartbeats, so it also appears in [core.Pod.Archive].
-func (w *Writer) Status() core.ArchiveStatus {
-	status := core.ArchiveStatus{Location: w.archive.url, Writer: w.id, ExpiryError: w.backpressure.upkeepFailure()}
+func (w *Writer) Status() admintype.ArchiveStatus {
+	status := admintype.ArchiveStatus{Location: w.archive.url, Writer: w.id, ExpiryError: w.backpressure.upkeepFailure()}
 	h := &w.health
 	h.mu.Lock()
 	defer h.mu.Unlock()

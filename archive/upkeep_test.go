@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -194,11 +195,11 @@ func TestSizeLimitHoldsWhileCompactionFails(t *testing.T) {
 func TestHeavy_FailuresAppearInTheHeartbeat(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startPod(t, WriterOptions{MaxAge: time.Hour})
-		status := func(after time.Duration) core.ArchiveStatus {
+		status := func(after time.Duration) admintype.ArchiveStatus {
 			time.Sleep(after)
 			return *must(f.s.Pods(t.Context()))[0].Archive
 		}
-		healthy := core.ArchiveStatus{Location: f.url, Writer: f.w.id}
+		healthy := admintype.ArchiveStatus{Location: f.url, Writer: f.w.id}
 		if got := status(5 * time.Second); got != healthy {
 			t.Errorf("at the start: %+v", got)
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // Defaults of [WriterOptions].
@@ -138,7 +139,7 @@ func (w *Writer) Attach(o *core.Options) {
 // and the writer's [Writer.Status] in the pod's heartbeats. The work continues until [Writer.Close]
 // is called, even if ctx ends.
 func (w *Writer) Start(ctx context.Context, s *core.Scheduler, store core.Store) {
-	s.ReportArchive(w.Status)
+	admin.New(s).ReportArchive(w.Status)
 	ctx, w.abort = context.WithCancel(context.WithoutCancel(ctx))
 	polling, stop := context.WithCancel(ctx)
 	w.stopPolling = stop

@@ -10,7 +10,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/lanewait"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -108,7 +107,7 @@ func (c *Cluster) adjustPodsAndUnlock(left time.Duration) (valid time.Duration, 
 
 	switch running := len(c.cancels) > 0; {
 	case running && min(jobs, left) > maxIdle:
-		tasks, tasksErr := lanewait.Idle(ctx, c.Scheduler, maxTaskIdle)
+		tasks, tasksErr := c.Scheduler.Internals().Requests.LanesIdleFor(ctx, maxTaskIdle)
 		jobs, err = c.store.idle(ctx) // a pod may have claimed a task since the first read
 		if err := cmp.Or(tasksErr, err); err != nil {
 			return 0, false, err
@@ -118,7 +117,7 @@ func (c *Cluster) adjustPodsAndUnlock(left time.Duration) (valid time.Duration, 
 			return 0, true, nil
 		}
 	case !running && jobs > startAhead:
-		tasks, err := lanewait.Idle(ctx, c.Scheduler, taskStartAhead)
+		tasks, err := c.Scheduler.Internals().Requests.LanesIdleFor(ctx, taskStartAhead)
 		if err != nil {
 			return 0, false, err
 		}
@@ -135,7 +134,7 @@ func (c *Cluster) adjustPodsAndUnlock(left time.Duration) (valid time.Duration, 
 }
 
 // Scheduled returns the triggers that will become due within the given duration. The result is
-// sorted by fire time, and respects pauses, skips and [core.Job.MaxRuns]. Scheduled does not advance
+// sorted by fire time, and respects pauses, skips and jobtype.Job.MaxRuns. Scheduled does not advance
 // the clock or run anything.
 //
 // A job with a [core.AfterCompletion] schedule contributes only its next fire time, and nothing while

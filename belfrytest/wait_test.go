@@ -9,6 +9,8 @@ import (
 
 	"github.com/belfry-io/belfry/belfrytest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 func greeting(after time.Duration) core.Task {
@@ -101,7 +103,7 @@ func TestWaitTaskForATaskThatCannotRun(t *testing.T) {
 		requireError(t, c, greeting(0), "add the queue to Options.Queues")
 	})
 	belfrytest.Run(t, work, func(t *testing.T, c *belfrytest.Cluster) {
-		must(t, c.Scheduler.Hold(t.Context(), core.Hold{Reason: "maintenance"}))
+		must(t, admin.New(c.Scheduler).Hold(t.Context(), admintype.Hold{Reason: "maintenance"}))
 		expiring := greeting(0)
 		expiring.Deadline = time.Now().Add(day)
 		requireWait(t, c.Scheduler, enqueue(t, c, expiring), core.TimedOut, day)

@@ -35,7 +35,7 @@ var errInputClosed = errors.New("the parent benchmark process has exited")
 
 // Host is the main function of a child process that runs pods for a benchmark (see
 // [Config.Command]). It reads the parent's requests from the input stream and writes responses to
-// the output stream.
+// the output stream. It passes each pod to onPod before it runs the pod.
 //
 // Host returns when the input stream is closed, when ctx is cancelled, or when the benchmark
 // exceeds its time limit. Host returns nil if the parent stopped the pods and then closed the input
@@ -43,8 +43,8 @@ var errInputClosed = errors.New("the parent benchmark process has exited")
 //
 // After Host returns, a goroutine may still be reading the input stream. Closing the stream ends
 // that goroutine.
-func Host(ctx context.Context, in io.Reader, out io.Writer, open backend.Opener, log *slog.Logger) error {
-	return (&host{open: open, log: log, out: json.NewEncoder(out)}).runUntilDone(ctx, in)
+func Host(ctx context.Context, in io.Reader, out io.Writer, open backend.Opener, log *slog.Logger, onPod func(*core.Scheduler)) error {
+	return (&host{open: open, onPod: onPod, log: log, out: json.NewEncoder(out)}).runUntilDone(ctx, in)
 }
 
 func (h *host) runUntilDone(ctx context.Context, in io.Reader) error {
@@ -86,11 +86,12 @@ func readRequests(ctx context.Context, in io.Reader, leave context.CancelCauseFu
 
 // A host runs the pods of one process.
 type host struct {
-	open backend.Opener
-	peer PeerRun // runs another scheduler's pods; if set, open and log are nil
-	log  *slog.Logger
-	out  *json.Encoder
-	fail context.CancelCauseFunc
+	onPod func(*core.Scheduler) // may be nil
+	open  backend.Opener
+	peer  PeerRun // runs another scheduler's pods; if set, open and log are nil
+	log   *slog.Logger
+	out   *json.Encoder
+	fail  context.CancelCauseFunc
 
 	config  startRequest
 	store   *countingStore
@@ -242,6 +243,9 @@ func (h *host) run(ctx context.Context, n int) error {
 	})
 	if err != nil {
 		return err
+	}
+	if h.onPod != nil {
+		h.onPod(s)
 	}
 	p := &pod{session: s.Session}
 	if h.config.Stream {

@@ -50,7 +50,7 @@ func TestMain(m *testing.M) {
 }
 
 func hostForTest(open backend.Opener) int {
-	if err := Host(context.Background(), os.Stdin, os.Stdout, open, slog.New(slog.DiscardHandler)); err != nil {
+	if err := Host(context.Background(), os.Stdin, os.Stdout, open, slog.New(slog.DiscardHandler), nil); err != nil {
 		return 1
 	}
 	return 0

@@ -12,7 +12,8 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdline"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/completion"
-	"github.com/belfry-io/belfry/internal/base/readonly"
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // Config provides the backends, streams and environment for [Main]. A field that is left at its
@@ -33,6 +34,9 @@ type Config struct {
 	Environ []string
 
 	Version string // shown by "belfry version" and "belfry pods"; default "devel"
+
+	// OnPod is optional, and receives each Scheduler that a command is about to run as a pod.
+	OnPod func(*core.Scheduler)
 }
 
 // Main runs a belfry command and returns an exit code such as [ExitOK]. The args slice must not
@@ -49,7 +53,7 @@ func Main(ctx context.Context, args []string, config Config) int {
 	defer env.Close()
 	app := newApp(env)
 	if len(args) > 0 && args[0] == completeCommand {
-		completion.Complete(readonly.With(ctx), env, app.Commands, args[1:])
+		completion.Complete(storetype.WithReadOnly(ctx), env, app.Commands, args[1:])
 		return ExitOK
 	}
 	call, err := cmdline.Normalize(app.Commands, args)
@@ -81,6 +85,10 @@ func newEnv(config Config) *cmdutil.Env {
 		LookupEnv: config.Env,
 		Environ:   config.Environ,
 		Version:   cmp.Or(config.Version, "devel"),
+		OnPod:     config.OnPod,
+	}
+	if env.OnPod == nil {
+		env.OnPod = func(*core.Scheduler) {}
 	}
 	if env.LookupEnv == nil {
 		env.LookupEnv = os.LookupEnv

@@ -14,6 +14,8 @@ import (
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
@@ -135,18 +137,18 @@ func TestDoctorWarnsOfTokens(t *testing.T) {
 	}
 	files := map[string]string{}
 	for name, days := range map[string]int{"admin": 0, "soon": 35, "later": 90, "expired": 10, "revoked": 35} {
-		token := core.Token{Name: name, Role: core.RoleAdmin}
+		token := admintype.Token{Name: name, Role: admintype.RoleAdmin}
 		if days > 0 {
-			token.Role = core.RoleViewer
+			token.Role = admintype.RoleViewer
 			token.Expires = time.Now().AddDate(0, 0, days)
 		}
-		secret, err := today.CreateToken(t.Context(), token)
+		secret, err := admin.New(today).CreateToken(t.Context(), token)
 		if err != nil {
 			t.Fatal(err)
 		}
 		files[name] = tokenFile(t, secret)
 	}
-	if err := today.RevokeToken(t.Context(), "revoked"); err != nil {
+	if err := admin.New(today).RevokeToken(t.Context(), "revoked"); err != nil {
 		t.Fatal(err)
 	}
 

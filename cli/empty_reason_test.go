@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 func TestMessagesOmitAnEmptyActorOrReason(t *testing.T) {
 	withFleet(t, 1, noWork, func(f *virtualFleet) {
 		program, err := core.New(f.store.Connect(), nil)
 		if err == nil {
-			err = program.Cordon(f.t.Context(), "p000", "")
+			err = admin.New(program).Cordon(f.t.Context(), "p000", "")
 		}
 		if err != nil {
 			f.t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
@@ -53,7 +54,7 @@ func withLargeStore(t *testing.T, test func(*largeStore)) {
 func (l *largeStore) grow(n int, job core.Job) {
 	l.t.Helper()
 	l.add(n, job)
-	if _, err := l.s.Survey(l.t.Context(), core.SurveyQuery{}); err != nil {
+	if _, err := admin.New(l.s).Survey(l.t.Context(), admin.SurveyQuery{}); err != nil {
 		l.t.Fatal(err)
 	}
 	<-time.After(20 * time.Second)
@@ -167,7 +168,7 @@ func TestIncompleteAnswersSaySo(t *testing.T) {
 				l.t.Errorf("belfry %s with %d jobs: want incomplete=%v and %q in\n%s", line, l.jobs, incomplete, parts, out[:min(len(out), 2000)])
 			}
 		}
-		l.grow(core.MaxSurvey, core.Job{Handler: "work", DaysOff: []string{"de"}})
+		l.grow(admin.MaxSurvey, core.Job{Handler: "work", DaysOff: []string{"de"}})
 		l.run("job run user-009000")
 		l.run("job run user-000001")
 		want("runs", false, "user-009000")

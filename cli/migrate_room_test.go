@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -67,7 +68,7 @@ func TestRelease_MigrationSpaceEstimate(t *testing.T) {
 func checkEstimate(t *testing.T, source, target core.Store) {
 	t.Helper()
 	used := func() int64 {
-		space, err := quietScheduler(t, target).Space(t.Context())
+		space, err := admin.New(quietScheduler(t, target)).Space(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

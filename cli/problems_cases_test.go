@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -391,10 +393,10 @@ func podProblemCases() []problemCase {
 			kind: health.PodConfig, severity: health.Severe, notifies: true, advice: "correct the cause",
 			create: func(x *site) {
 				x.configure("a", func(pod *sitePod) {
-					pod.ReportProblems(func() []string { return []string{"cannot load the jobs file"} })
+					admin.New(pod.Scheduler).ReportProblems(func() []string { return []string{"cannot load the jobs file"} })
 				})
 			},
-			fix: func(x *site) { x.pods["a"].ReportProblems(func() []string { return nil }) },
+			fix: func(x *site) { admin.New(x.pods["a"].Scheduler).ReportProblems(func() []string { return nil }) },
 		},
 		{
 			kind: health.PodClock, severity: health.Severe, notifies: true, advice: "synchronize the clock",
@@ -458,13 +460,15 @@ func storeProblemCases() []problemCase {
 		{
 			kind: health.Archive, severity: health.Severe, notifies: true, advice: "credentials",
 			create: func(x *site) {
-				x.pods["a"].ReportArchive(func() core.ArchiveStatus { return core.ArchiveStatus{Location: "s3://logs", Error: "access denied"} })
+				admin.New(x.pods["a"].Scheduler).ReportArchive(func() admintype.ArchiveStatus {
+					return admintype.ArchiveStatus{Location: "s3://logs", Error: "access denied"}
+				})
 				x.pods["a"].configure = func(pod *sitePod) {
-					pod.ReportArchive(func() core.ArchiveStatus { return core.ArchiveStatus{Location: "s3://logs", Untested: true} })
+					admin.New(pod.Scheduler).ReportArchive(func() admintype.ArchiveStatus { return admintype.ArchiveStatus{Location: "s3://logs", Untested: true} })
 				}
 			},
 			fix: func(x *site) {
-				x.pods["a"].ReportArchive(func() core.ArchiveStatus { return core.ArchiveStatus{Location: "s3://logs"} })
+				admin.New(x.pods["a"].Scheduler).ReportArchive(func() admintype.ArchiveStatus { return admintype.ArchiveStatus{Location: "s3://logs"} })
 			},
 		},
 		{

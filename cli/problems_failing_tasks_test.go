@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -98,10 +100,10 @@ func TestScopeHidesTasksButKeepsTheSeverity(t *testing.T) {
 		}
 		x.wait(2 * time.Minute)
 
-		ctx := core.WithAccess(x.t.Context(), core.Access{{Role: core.RoleViewer, Prefixes: []string{"shop/"}}})
+		ctx := admin.WithAccess(x.t.Context(), admin.Access{{Role: admintype.RoleViewer, Prefixes: []string{"shop/"}}})
 		task, err := x.client.Job(ctx, "work~shop/1")
 		x.must(err)
-		cluster, err := health.ReadAround(ctx, x.client, &task)
+		cluster, err := health.ReadAround(ctx, admin.New(x.client), &task)
 		x.must(err)
 		if found := cluster.ProblemsOf(&task); len(found) != 1 || !found[0].IsSevere() || strings.Contains(fmt.Sprint(cluster.Survey, found), "billing") {
 			t.Errorf("got %+v from %+v", found, cluster.Survey.Activity)

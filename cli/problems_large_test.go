@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -22,7 +23,7 @@ func TestDoctorAllReadsEveryUpstreamJob(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
 		const joins = 250 // a plain diagnosis reads 200 upstream jobs
-		jobs := manualJobs(core.MaxSurvey + 1)
+		jobs := manualJobs(admin.MaxSurvey + 1)
 		for i := range joins {
 			jobs[i].Requires = []string{fmt.Sprint("gone-", i)}
 		}
@@ -51,7 +52,7 @@ func TestLargeClusterShowsAMissedSuccessAtOnce(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
 		restartPod(x)
-		jobs := manualJobs(core.MaxSurvey + 1)
+		jobs := manualJobs(admin.MaxSurvey + 1)
 		jobs[len(jobs)/2].Labels = map[string]string{core.LabelSuccessWithin: "2m"}
 		x.must(x.client.Put(x.t.Context(), jobs...))
 		if shown := x.dashboardProblems(); len(shown) > 0 {

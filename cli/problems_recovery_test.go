@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -167,7 +169,7 @@ func TestRemovedPodTakesItsProblemAlong(t *testing.T) {
 	t.Parallel()
 	withSite(t, func(x *site) {
 		startMonitor(x)
-		x.start(core.Options{Name: "a"}).ReportProblems(func() []string { return []string{"cannot load the jobs file"} })
+		admin.New(x.start(core.Options{Name: "a"}).Scheduler).ReportProblems(func() []string { return []string{"cannot load the jobs file"} })
 		x.wait(2 * time.Minute)
 		x.pods["a"].stop()
 		x.wait(time.Minute)
@@ -227,10 +229,10 @@ func TestOpenProblemsNeedANotifierAndKeepToTheirScope(t *testing.T) {
 		x.wait(time.Minute)
 		x.wantProblems("severe task-crashes")
 		for queue, want := range map[string]int{"q": 1, "other": 0} {
-			ctx := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Queues: []string{queue}}})
-			survey, err := x.client.Survey(ctx, core.SurveyQuery{})
+			ctx := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleViewer, Queues: []string{queue}}})
+			survey, err := admin.New(x.client).Survey(ctx, admin.SurveyQuery{})
 			x.must(err)
-			if len(survey.OpenProblems) != want || !errors.Is(x.client.SetOpenProblems(ctx, nil), core.ErrForbidden) {
+			if len(survey.OpenProblems) != want || !errors.Is(admin.New(x.client).SetOpenProblems(ctx, nil), core.ErrForbidden) {
 				t.Errorf("the queue %s shows %+v, or its viewer may change them", queue, survey.OpenProblems)
 			}
 		}
@@ -250,7 +252,7 @@ func TestOpenAlertSurvivesTheLossOfItsStoredProblem(t *testing.T) {
 		x.enqueue(5, core.Task{Retry: core.Retry{Max: 10, Delay: time.Minute, Cap: time.Hour}})
 		x.wait(40 * time.Minute)
 		x.pods["a"].stop()
-		x.must(x.client.SetOpenProblems(t.Context(), nil)) // as after an upgrade or a migration
+		x.must(admin.New(x.client).SetOpenProblems(t.Context(), nil)) // as after an upgrade or a migration
 		startNotifyingSite(x)
 		x.wait(2 * time.Minute)
 		x.wantProblems("severe tasks-failing")

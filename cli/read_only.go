@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/belfry-io/belfry/internal/base/readonly"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // readCommands returns the commands that open a backend only to read it. The one write that
@@ -29,7 +29,7 @@ func markReadOnly(parent string, commands []*cli.Command) {
 		}
 		command.Action = func(c *cli.Context) error {
 			if slices.Contains(readCommands(), name) || c.Bool("dry-run") {
-				c.Context = readonly.With(c.Context)
+				c.Context = storetype.WithReadOnly(c.Context)
 			}
 			return act(c)
 		}

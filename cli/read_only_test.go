@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/backend/all"
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
@@ -222,7 +223,7 @@ func TestReadCommandsCountALargeStoreThemselves(t *testing.T) {
 		if _, err := l.s.PutCalendar(t.Context(), core.Calendar{Name: "de"}); err != nil {
 			t.Fatal(err)
 		}
-		l.add(core.MaxSurvey+1000, core.Job{Handler: "work"})
+		l.add(admin.MaxSurvey+1000, core.Job{Handler: "work"})
 		l.add(1, core.Job{Handler: "work", DaysOff: []string{"de"}})
 
 		before := recordVersions(t, l.store)

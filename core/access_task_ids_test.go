@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
@@ -18,7 +20,7 @@ import (
 
 func asTeam(t *testing.T, prefixes ...string) context.Context {
 	t.Helper()
-	return core.WithAccess(t.Context(), core.Access{{Role: core.RoleEditor, Prefixes: prefixes, Queues: []string{core.DefaultQueue}}})
+	return admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleEditor, Prefixes: prefixes, Queues: []string{core.DefaultQueue}}})
 }
 
 func listedIDs(ctx context.Context, t *testing.T, s *core.Scheduler, q core.JobQuery) []string {
@@ -57,8 +59,8 @@ func TestPrefixMatchesTaskIDs(t *testing.T) {
 		{"v6", "mail~" + generated, false},
 		{"v6", "mail~" + generated + ":run:~" + generated, false},
 	} {
-		access := core.Access{{Role: core.RoleViewer, Prefixes: []string{c.prefix}}}
-		if got := access.AllowsJob(core.RoleViewer, &core.Job{ID: c.id}); got != c.want {
+		access := admin.Access{{Role: admintype.RoleViewer, Prefixes: []string{c.prefix}}}
+		if got := access.AllowsJob(admintype.RoleViewer, &core.Job{ID: c.id}); got != c.want {
 			t.Errorf("the prefix %q matches %q: got %v, want %v", c.prefix, c.id, got, c.want)
 		}
 	}
@@ -97,7 +99,7 @@ func TestTeamManagesItsTasks(t *testing.T) {
 
 		for team, want := range map[string]error{"billing/": nil, "shop/": core.ErrForbidden, "nobody/": core.ErrForbidden} {
 			failed, later := "work~"+team+"failed", "work~"+team+"later"
-			results := map[string]error{"CheckVisible": s.CheckVisible(billing, failed)}
+			results := map[string]error{"CheckVisible": admin.New(s).CheckVisible(billing, failed)}
 			_, results["Job"] = s.Job(billing, failed)
 			_, results["Enqueue"] = s.Enqueue(billing, core.Task{Handler: "work", ID: team + "later"})
 			_, results["RunWith"] = s.RunWith(billing, later, core.JSON(1))

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func (f *teamFleet) latestDetail() string {
 	f.t.Helper()
-	return f.audit(core.AuditQuery{})[0].Detail
+	return f.audit(admintype.AuditQuery{})[0].Detail
 }
 
 func TestAuditRecordsTheTermsOfAChange(t *testing.T) {
@@ -31,14 +32,14 @@ func TestAuditRecordsTheTermsOfAChange(t *testing.T) {
 		noon := time.Date(2000, 1, 1, 12, 0, 0, 0, time.UTC)
 
 		const access = `{"role":"editor","expires":"2000-01-01T12:00:00Z","users":["bob"],"groups":["billing"],"queues":["q"]}`
-		grant := core.Grant{Role: core.RoleEditor, Queues: []string{"q"}}
-		_, err := f.CreateToken(ctx, core.Token{Name: "team", Grant: grant, Users: []string{"bob"}, Groups: []string{"billing"}, Expires: noon})
+		grant := admintype.Grant{Role: admintype.RoleEditor, Queues: []string{"q"}}
+		_, err := f.CreateToken(ctx, admintype.Token{Name: "team", Grant: grant, Users: []string{"bob"}, Groups: []string{"billing"}, Expires: noon})
 		want(access, err)
 		want(access, f.RevokeToken(ctx, "team"))
-		_, err = f.CreateToken(ctx, core.Token{Name: "secret", Grant: grant})
+		_, err = f.CreateToken(ctx, admintype.Token{Name: "secret", Grant: grant})
 		want(`{"role":"editor","queues":["q"]}`, err)
 
-		want("upgrade (strict, until 2000-01-01T12:00:00Z)", f.Hold(ctx, core.Hold{Reason: "upgrade", Strict: true, Until: noon}))
+		want("upgrade (strict, until 2000-01-01T12:00:00Z)", f.Hold(ctx, admintype.Hold{Reason: "upgrade", Strict: true, Until: noon}))
 
 		f.check(f.Put(ctx, teamJob("x", core.Every(time.Hour), "")))
 		_, err = f.Skip(ctx, "x", "", noon)
@@ -53,13 +54,13 @@ func TestAuditOfALargeToken(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startTeamFleet(t, nil)
 		ctx := core.WithActor(t.Context(), "ann")
-		token := core.Token{Name: "many", Role: core.RoleViewer}
+		token := admintype.Token{Name: "many", Role: admintype.RoleViewer}
 		for i := range 50 {
 			token.Users = append(token.Users, fmt.Sprintf("employee-%d@billing.example.com", i))
 		}
 		_, err := f.CreateToken(ctx, token)
 		f.check(err)
-		var logged core.Token
+		var logged admintype.Token
 		f.check(json.Unmarshal([]byte(f.latestDetail()), &logged))
 		if !slices.Equal(logged.Users, token.Users) {
 			t.Errorf("the entry names %v", logged.Users)

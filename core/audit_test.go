@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
-func (f *teamFleet) audit(q core.AuditQuery) (all []core.AuditEntry) {
+func (f *teamFleet) audit(q admintype.AuditQuery) (all []admintype.AuditEntry) {
 	f.t.Helper()
 	for e, err := range f.Audit(f.t.Context(), q) {
 		f.check(err)
@@ -36,11 +38,11 @@ func TestHeavy_AuditAndRollback(t *testing.T) {
 			f.check(run, task)
 		}
 		<-time.After(5 * time.Minute)
-		edits := f.audit(core.AuditQuery{Job: "x", Edits: true})
-		if len(edits) != 2 || edits[0].By != "bob" || !slices.Equal(edits[0].Changes, []core.FieldChange{{Field: "labels.does", Old: `"v1"`, New: `"v2"`}}) {
+		edits := f.audit(admintype.AuditQuery{Job: "x", Edits: true})
+		if len(edits) != 2 || edits[0].By != "bob" || !slices.Equal(edits[0].Changes, []admintype.FieldChange{{Field: "labels.does", Old: `"v1"`, New: `"v2"`}}) {
 			t.Fatalf("the edits are %+v", edits)
 		}
-		if n := len(f.audit(core.AuditQuery{})); n != 52 {
+		if n := len(f.audit(admintype.AuditQuery{})); n != 52 {
 			t.Errorf("the log has %d entries, want 2 edits and 50 runs", n)
 		}
 		rollback := func(entry, want string) {
@@ -67,7 +69,7 @@ func TestHeavy_AuditKeepsEntriesUntilTheyAreArchived(t *testing.T) {
 		var mu sync.Mutex
 		kept, up := map[string]bool{}, time.Now().Add(30*time.Minute)
 		f := startTeamFleet(t, func(s *core.Scheduler) {
-			s.ArchiveAudit(func(_ context.Context, entries []core.AuditEntry) error {
+			admin.New(s).ArchiveAudit(func(_ context.Context, entries []admintype.AuditEntry) error {
 				if time.Now().Before(up) {
 					return errors.New("the archive is down")
 				}
@@ -83,11 +85,11 @@ func TestHeavy_AuditKeepsEntriesUntilTheyAreArchived(t *testing.T) {
 			f.check(f.Put(core.WithActor(t.Context(), "ann"), teamJob("x", core.Manual(), fmt.Sprint(i))))
 			<-time.After(time.Second)
 		}
-		if n := len(f.audit(core.AuditQuery{Job: "x"})); n != 500 {
+		if n := len(f.audit(admintype.AuditQuery{Job: "x"})); n != 500 {
 			t.Errorf("%d entries are left while the archive is down", n)
 		}
 		<-time.After(2 * time.Hour)
-		left := f.audit(core.AuditQuery{Job: "x"})
+		left := f.audit(admintype.AuditQuery{Job: "x"})
 		mu.Lock()
 		defer mu.Unlock()
 		if len(left) != 50 || len(kept) != 450 || left[0].Changes[0].New != `"499"` {
@@ -125,7 +127,7 @@ func TestRolledBackJobIsPrunedAgain(t *testing.T) {
 					_, err := f.Sync(ctx, "set", declared("a b"), nil)
 					entry := ""
 					if f.check(err); earlierEdit {
-						entry = f.audit(core.AuditQuery{Job: "b", Edits: true})[0].ID
+						entry = f.audit(admintype.AuditQuery{Job: "b", Edits: true})[0].ID
 					}
 					f.check(remove(ctx, f))
 					time.Sleep(2 * time.Minute)

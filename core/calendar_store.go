@@ -4,14 +4,17 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
@@ -35,7 +38,7 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 		return fail(err)
 	}
 
-	c.Days = c.sorted()
+	c.Days = c.Sorted()
 	text, err := format.Marshal(c)
 	if err != nil {
 		return fail(err)
@@ -44,31 +47,9 @@ func (s *Scheduler) PutCalendar(ctx context.Context, c Calendar) (jobs int, err 
 		return fail(err)
 	}
 
-	jobs, err = s.refreshExcludedDates(ctx, c.Name)
+	jobs, err = s.requests.RefreshExcludedDates(ctx, c.Name)
 	if err != nil {
 		return fail(err)
-	}
-	return jobs, nil
-}
-
-// refreshExcludedDates copies the stored dates of a calendar into the jobs that use it, and returns the
-// number of jobs updated.
-func (s *Scheduler) refreshExcludedDates(ctx context.Context, calendar string) (jobs int, err error) {
-	ids, err := s.jobsUsingCalendar(ctx, calendar)
-	if err != nil {
-		return 0, err
-	}
-	for page := range slices.Chunk(ids, putPage) {
-		requests := convertAll(page, newCalendarRefresh)
-		if err := s.requestAll(ctx, requests, false); err != nil {
-			return jobs, err
-		}
-		for _, req := range requests {
-			if req.err != nil && !errors.Is(req.err, ErrNotFound) {
-				return jobs, req.err
-			}
-			jobs++
-		}
 	}
 	return jobs, nil
 }
@@ -82,7 +63,7 @@ func (s *Scheduler) Calendars(ctx context.Context) ([]Calendar, error) {
 			return nil, fmt.Errorf("list calendars: %w", err)
 		}
 		for i := range recs {
-			c, err := decodeCalendar(&recs[i])
+			c, err := request.DecodeCalendar(&recs[i])
 			if err != nil {
 				return nil, fmt.Errorf("list calendars: %w", err)
 			}
@@ -108,11 +89,12 @@ func (s *Scheduler) DeleteCalendar(ctx context.Context, name string) error {
 		return fail(fmt.Errorf("%w, and jobs that use the calendar may still arrive; try again when it has finished", ErrMigrating))
 	}
 
-	ids, err := s.jobsUsingCalendar(ctx, name)
+	users, err := s.requests.JobsUsingCalendar(ctx, name)
 	if err != nil {
 		return fail(err)
 	}
-	if len(ids) > 0 {
+	if len(users) > 0 {
+		ids := format.ConvertAll(users, func(j *jobdef.Job) string { return j.ID })
 		return fail(&FieldError{
 			Field:   "name",
 			Problem: "the calendar is used by these jobs: " + format.Abbreviate(ids),
@@ -126,29 +108,15 @@ func (s *Scheduler) DeleteCalendar(ctx context.Context, name string) error {
 }
 
 // Resolve returns the job in the form that [Scheduler.Put] would store. It reads the calendars
-// listed in [Job.DaysOff] and excludes their dates from the returned job's Schedule. Resolve
+// listed in [jobtype.Job.DaysOff] and excludes their dates from the returned job's Schedule. Resolve
 // returns [ErrInvalid] if one of those calendars does not exist.
 func (s *Scheduler) Resolve(ctx context.Context, job Job) (Job, error) {
-	days := s.newCalendars(ctx)
-	resolved, err := days.resolve(job.internal(), nil)
+	days := s.requests.NewCalendars(ctx)
+	resolved, err := days.Resolve(job.internal(), nil)
 	if err != nil {
 		return job, fmt.Errorf("resolve job %q: %w", job.ID, err)
 	}
 	return publicJob(resolved), nil
-}
-
-// jobsUsingCalendar returns the IDs of the jobs that use the named calendar.
-func (s *Scheduler) jobsUsingCalendar(ctx context.Context, name string) ([]string, error) {
-	var ids []string
-	for job, err := range s.Jobs(ctx, JobQuery{SkipTasks: true}) {
-		if err != nil {
-			return nil, err
-		}
-		if slices.Contains(job.DaysOff, name) {
-			ids = append(ids, job.ID)
-		}
-	}
-	return ids, nil
 }
 
 // writeCalendar writes a calendar's record, or deletes the record if text is nil.
@@ -168,14 +136,14 @@ func (s *Scheduler) writeCalendar(ctx context.Context, name string, text []byte)
 	if !storeio.Written(err) || did == "" {
 		return err
 	}
-	return errors.Join(err, s.auditOther(ctx, AuditCalendar, name, did, detail))
+	return errors.Join(err, s.audit.Add(ctx, admintype.AuditCalendar, name, did, detail))
 }
 
 // describeCalendarChange compares two stored calendars for the audit log. did is empty if they are
 // equal.
 func describeCalendarChange(old, next []byte) (did, detail string) {
-	before, _ := decodeCalendar(&Record{Spec: old})
-	after, _ := decodeCalendar(&Record{Spec: next})
+	before, _ := request.DecodeCalendar(&Record{Spec: old})
+	after, _ := request.DecodeCalendar(&Record{Spec: next})
 	only := func(a, b []DayOff) string {
 		in := make(map[DayOff]bool, len(b))
 		for _, d := range b {
@@ -200,10 +168,23 @@ func describeCalendarChange(old, next []byte) (did, detail string) {
 	return "edited", fmt.Sprintf("added: %s; removed: %s", only(after.Days, before.Days), only(before.Days, after.Days))
 }
 
-func decodeCalendar(r *Record) (Calendar, error) {
-	var c Calendar
-	if err := json.Unmarshal(r.Spec, &c); err != nil {
-		return c, fmt.Errorf("decode %s: %w", r.Key, err)
+// authorizeCalendar returns an error unless ctx may change the calendar and every job that uses it.
+// It returns a context that may read and update those jobs.
+func (s *Scheduler) authorizeCalendar(ctx context.Context, name string) (context.Context, error) {
+	access := authz.Of(ctx)
+	all := authz.With(ctx, authz.Full)
+	if access.AllowsAll(admintype.RoleEditor) {
+		return all, nil
 	}
-	return c, nil
+	if !access.AllowsName(admintype.RoleEditor, name) {
+		return nil, authz.Forbidden(ctx, admintype.RoleEditor, "the calendar %q", name)
+	}
+	users, err := s.requests.JobsUsingCalendar(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(users, func(j *jobdef.Job) bool { return !access.AllowsJob(admintype.RoleEditor, j) }) {
+		return nil, authz.Forbidden(ctx, admintype.RoleEditor, "all jobs that use the calendar %q", name)
+	}
+	return all, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestDay(t *testing.T) {
@@ -28,7 +29,7 @@ func TestCalendarRefused(t *testing.T) {
 		"name":             {},
 		"days[0]":          {Name: "a", Days: []DayOff{{Day: day, Last: day - 1}}},
 		"is too long":      {Name: "a", Days: []DayOff{{Day: day, Name: strings.Repeat("x", validate.MaxLabel+1)}}},
-		"has 2001 entries": {Name: "a", Days: make([]DayOff, maxDaysOff+1)},
+		"has 2001 entries": {Name: "a", Days: make([]DayOff, jobtype.MaxDaysOff+1)},
 	} {
 		if err := c.Validate(); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
@@ -23,7 +25,7 @@ const MaxCheckpoint = step.MaxCheckpoint // 1 KiB
 // attempt has saved a checkpoint. The handler should then stop. SaveCheckpoint returns [ErrInvalid]
 // if the payload is larger than [MaxCheckpoint].
 //
-// A job has one checkpoint. Concurrent runs of a job, including the runs of [Job.EveryPod], share
+// A job has one checkpoint. Concurrent runs of a job, including the runs of [jobtype.Job.EveryPod], share
 // it.
 //
 // For a Run that a test has constructed, SaveCheckpoint only validates the payload.
@@ -31,29 +33,29 @@ const MaxCheckpoint = step.MaxCheckpoint // 1 KiB
 // The checkpoint and [Run.LastSuccess] are not exported to job files, and do not survive the job's deletion.
 func (r Run) SaveCheckpoint(ctx context.Context, p Payload) error {
 	var c validate.Errors
-	c.Add(p.inner.Check())
+	c.Add(jobdef.ContentOf(&p).Check())
 	if len(c) == 0 && p.Len() > MaxCheckpoint {
 		c.Field("checkpoint", fmt.Sprintf("the value has %d bytes", p.Len()),
 			fmt.Sprintf("use at most %d, and store larger data elsewhere", MaxCheckpoint))
 	}
-	req := &request{
-		verb:   "save a checkpoint of",
-		id:     r.Job,
-		events: []step.Event{{Type: step.EventCheckpoint, Saved: &step.Checkpoint{Token: r.Token, Data: p.Bytes()}}},
+	req := &request.Request{
+		Verb:   "save a checkpoint of",
+		Id:     r.Job,
+		Events: []step.Event{{Type: step.EventCheckpoint, Saved: &step.Checkpoint{Token: r.Token, Data: p.Bytes()}}},
 	}
 	switch {
 	case len(c) > 0:
-		return req.wrap(c[0])
+		return req.Wrap(c[0])
 	case r.scheduler == nil:
 		return nil
 	}
 	again := *req
-	err := r.scheduler.request(ctx, req)
-	if errors.Is(err, ErrFenced) && req.state.Token < r.Token {
+	err := r.scheduler.requests.Do(ctx, req)
+	if errors.Is(err, ErrFenced) && req.State.Token < r.Token {
 		// The record is older than the claim. A read can miss a claim that another pod wrote for
 		// this pod, as it does for an every_pod job.
 		ctxtime.Sleep(ctx, maxStaleness)
-		return r.scheduler.request(ctx, &again)
+		return r.scheduler.requests.Do(ctx, &again)
 	}
 	return err
 }

@@ -39,15 +39,13 @@
 //
 // # For operators
 //
-// The belfry command and package web are built on these methods, so only your own tools need them:
-//
 //   - [Scheduler.Job] returns a [JobStatus], and [Scheduler.Outcomes] reads the history.
-//   - [Scheduler.Survey], [Scheduler.Pods] and [Scheduler.Queues] describe the cluster.
+//   - [Scheduler.Pods] and [Scheduler.Queues] describe the cluster.
 //   - [Scheduler.RunNow], [Scheduler.Pause], [Scheduler.Cancel] and [Scheduler.Backfill] control a
 //     job, and [Scheduler.ChangeTasks] changes many tasks at once.
-//   - [Scheduler.Hold], [Scheduler.Cordon] and [Scheduler.SetOverride] stop or throttle work.
-//   - [WithAccess] limits what a caller may do, and [Scheduler.Audit] lists the changes.
-//   - [Scheduler.Dump], [Scheduler.Load] and [Scheduler.MigrateTo] back up and move the data.
+//
+// Package admin has the other operations of the belfry command, and package transfer backs up and
+// migrates stores.
 //
 // # For backend authors
 //

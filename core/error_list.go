@@ -3,10 +3,9 @@ package core
 import (
 	"errors"
 	"fmt"
-)
 
-// maxListedErrors is the number of errors that an operation on many jobs reports individually.
-const maxListedErrors = 100
+	"github.com/belfry-io/belfry/core/internal/validate"
+)
 
 // An errorList collects the errors of an operation on many jobs, using a bounded amount of memory.
 type errorList struct {
@@ -19,7 +18,7 @@ type errorList struct {
 // the example, because the caller may need to retry.
 func (l *errorList) add(errs ...error) {
 	for _, err := range errs {
-		if len(l.listed) < maxListedErrors {
+		if len(l.listed) < validate.MaxListed {
 			l.listed = append(l.listed, err)
 			continue
 		}

@@ -29,7 +29,7 @@ var (
 
 	// ErrMoved indicates that a write was rejected because the store switched servers, for example
 	// in a failover. The caller prepared the write from data that it read on the old server. The
-	// new server may not have that data, so it cannot accept the write (see [Op.Server]).
+	// new server may not have that data, so it cannot accept the write (see [storetype.Op.Server]).
 	ErrMoved = errs.ErrMoved
 
 	// ErrFenced indicates that a write was rejected because its fencing token has been superseded.
@@ -46,7 +46,7 @@ var (
 	//   - A handler's context was cancelled because another pod took over the run.
 	ErrSessionLost = errs.ErrSessionLost
 
-	// ErrTimeout is the [context.Cause] of a handler's context after [Job.Timeout] has elapsed or
+	// ErrTimeout is the [context.Cause] of a handler's context after [jobtype.Job.Timeout] has elapsed or
 	// [Task.Deadline] has passed. It matches [context.DeadlineExceeded], but the reverse is not true,
 	// so test for ErrTimeout first to distinguish a run's timeout from any other.
 	ErrTimeout = errs.ErrTimeout
@@ -66,7 +66,7 @@ var (
 	// the pod.
 	//
 	// If a handler returns an error that matches ErrInterrupted, the run does not count as failed.
-	// Instead, the scheduler applies the [Job.Recover] policy, as if the pod had died.
+	// Instead, the scheduler applies the [jobtype.Job.Recover] policy, as if the pod had died.
 	ErrInterrupted = errs.ErrInterrupted
 
 	// ErrEpoch indicates that the store has been emptied, restored or rolled back since this pod
@@ -90,7 +90,7 @@ var (
 	// of its members. A write may still have been applied if the error also matches [ErrUncertain].
 	ErrNoQuorum = errs.ErrNoQuorum
 
-	// ErrForbidden indicates that the [Access] of the context does not allow the operation.
+	// ErrForbidden indicates that the admin.Access of the context does not allow the operation.
 	ErrForbidden = errs.ErrForbidden
 
 	// ErrMigrated indicates that the jobs are moving or have moved to another store. Repeat the

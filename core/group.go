@@ -3,8 +3,9 @@ package core
 import (
 	"context"
 	"fmt"
-	"iter"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
@@ -14,27 +15,20 @@ import (
 )
 
 // GroupStatus describes which runs occupy the slots of a concurrency group, and how many runs are
-// waiting for a slot. See [Job.Group].
+// waiting for a slot. See [jobtype.Job.Group].
 type GroupStatus struct {
-	Name    string       `json:"name"`
-	Places  []GroupPlace `json:"places"`  // occupied slots
-	Waiting int          `json:"waiting"` // runs that are waiting only for a slot; see [Scheduler.Group]
+	Name    string                 `json:"name"`
+	Places  []admintype.GroupPlace `json:"places"`  // occupied slots
+	Waiting int                    `json:"waiting"` // runs that are waiting only for a slot; see [Scheduler.Group]
 
 	// Starts is the number of attempts that count towards the group's rate limit at present. See
-	// [Job.GroupRate].
+	// [jobtype.Job.GroupRate].
 	Starts int `json:"starts,omitempty"`
 
 	// Rate is the rate limit with the fewest starts left, among those of the group's recent runs.
 	Rate Rate `json:"rate,omitzero"`
 
-	Overrides []Override `json:"overrides,omitempty"` // see [Maintenance.Overrides]
-}
-
-// A GroupPlace describes one occupied slot of a concurrency group and the run that holds the slot.
-type GroupPlace struct {
-	Job     string `json:"job"` // empty if the job is outside the reader's [Access]
-	Pod     string `json:"pod,omitempty"`
-	Session string `json:"session"`
+	Overrides []Override `json:"overrides,omitempty"` // see admin.Maintenance.Overrides
 }
 
 // Group returns the status of the named concurrency group. A group that has never been used has an
@@ -44,11 +38,11 @@ type GroupPlace struct {
 // at most 10,000 other runs.
 func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error) {
 	fail := func(err error) (GroupStatus, error) { return GroupStatus{}, fmt.Errorf("read group %q: %w", name, err) }
-	liveness, err := s.liveness(ctx)
+	liveness, err := s.requests.Liveness(ctx)
 	if err != nil {
 		return fail(err)
 	}
-	names, err := s.podNames(ctx)
+	names, err := s.requests.PodNames(ctx)
 	if err != nil {
 		return fail(err)
 	}
@@ -72,13 +66,13 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 	now := clock.FromTime(storeTime)
 	maintenance.DropEnded(now)
 
-	status := GroupStatus{Name: name, Places: []GroupPlace{}}
-	for _, o := range visibleOverrides(maintenance.Overrides, accessOf(ctx)) {
+	status := GroupStatus{Name: name, Places: []admintype.GroupPlace{}}
+	for _, o := range authz.VisibleOverrides(maintenance.Overrides, authz.Of(ctx)) {
 		if o.Group == name && o.Queue == "" {
 			status.Overrides = append(status.Overrides, o)
 		}
 	}
-	visible := s.newVisibility(ctx)
+	visible := authz.NewVisibility(ctx, s.client)
 	for _, m := range group.Pods {
 		if liveness(m.Session) == step.Dead {
 			continue
@@ -87,10 +81,10 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 			if job == "" { // the pod gives this slot up as soon as another needs it
 				continue
 			}
-			if ok, err := visible.of(ctx, job); err != nil || !ok {
+			if ok, err := visible.Of(ctx, job); err != nil || !ok {
 				job = ""
 			}
-			status.Places = append(status.Places, GroupPlace{Job: job, Pod: names[m.Session], Session: m.Session})
+			status.Places = append(status.Places, admintype.GroupPlace{Job: job, Pod: names[m.Session], Session: m.Session})
 		}
 		status.Waiting += len(m.Waits)
 		status.Starts += m.Pending
@@ -104,7 +98,7 @@ func (s *Scheduler) Group(ctx context.Context, name string) (GroupStatus, error)
 	starts, rate := group.Counted(maintenance.Overrides.OfGroup(name, now), now)
 	status.Starts += starts
 	if status.Starts > 0 {
-		status.Rate = Rate(rate)
+		status.Rate = rate
 	}
 	return status, nil
 }
@@ -115,7 +109,7 @@ const maxWaitingCount = 10_000
 // countWaiting counts the due runs in the lanes of a group. It omits those for which a pod has a
 // request in the group's record.
 func (s *Scheduler) countWaiting(ctx context.Context, name string, group *semaphore.State) (int, error) {
-	queues, _, err := s.queueNames(ctx)
+	queues, _, err := s.requests.QueueNames(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -128,7 +122,7 @@ func (s *Scheduler) countWaiting(ctx context.Context, name string, group *semaph
 	}
 	total, now := 0, s.clock.StoreTime()
 	for _, queue := range queues {
-		for entry, err := range s.laneEntries(ctx, 2*maxWaitingCount, lane.GroupQueries(queue, name)...) {
+		for entry, err := range s.requests.LaneEntries(ctx, 2*maxWaitingCount, lane.GroupQueries(queue, name)...) {
 			if err != nil || total == maxWaitingCount {
 				return total, err
 			}
@@ -142,28 +136,4 @@ func (s *Scheduler) countWaiting(ctx context.Context, name string, group *semaph
 		}
 	}
 	return total, nil
-}
-
-// laneEntries returns an iterator over about limit entries of the given ranges of lanes.
-func (s *Scheduler) laneEntries(ctx context.Context, limit int, queries ...DueQuery) iter.Seq2[step.LaneEntry, error] {
-	return func(yield func(step.LaneEntry, error) bool) {
-		for _, query := range queries {
-			query.Limit = min(limit, MaxBatch)
-			for page, err := range s.client.IndexPages(ctx, query) {
-				if err != nil {
-					yield(step.LaneEntry{}, err)
-					return
-				}
-				for i := range page {
-					state, err := step.DecodeState(page[i].State)
-					if err == nil && !yield(step.LaneEntryOf(&page[i], &state, s.clock.StoreTime()), nil) {
-						return
-					}
-				}
-				if limit -= len(page); limit <= 0 {
-					return
-				}
-			}
-		}
-	}
 }

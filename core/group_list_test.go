@@ -10,14 +10,16 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/lane"
 )
 
 // wantGroups lists groups, and compares them with a text such as "acme 3, globex ~900".
-func wantGroups(c *clustertest.Cluster, ctx context.Context, s *core.Scheduler, q core.GroupQuery, want string) core.GroupRanking {
+func wantGroups(c *clustertest.Cluster, ctx context.Context, s *core.Scheduler, q admin.GroupQuery, want string) admin.GroupRanking {
 	c.T.Helper()
-	list, err := s.Groups(ctx, q)
+	list, err := admin.New(s).Groups(ctx, q)
 	c.Must(err)
 	var got []string
 	for i := range list.Groups {
@@ -50,7 +52,7 @@ func TestGroupsListsBacklogsWithTheirLimits(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 
-		list := wantGroups(c, ctx, s, core.GroupQuery{}, "acme 702, globex 9, idle 0")
+		list := wantGroups(c, ctx, s, admin.GroupQuery{}, "acme 702, globex 9, idle 0")
 		acme := list.Groups[0]
 		if acme.Running != 2 || acme.Limit != 2 || len(acme.Queues) != 2 || time.Since(acme.Oldest) < 10*time.Second || acme.Blocking != nil {
 			t.Errorf("got %+v", acme)
@@ -58,17 +60,17 @@ func TestGroupsListsBacklogsWithTheirLimits(t *testing.T) {
 		if list.Groups[1].Rate != rate || list.Groups[1].Limit != 0 || !list.Groups[2].Overrides[0].Hold || list.More || list.Sampled {
 			t.Errorf("got %+v", list)
 		}
-		if !wantGroups(c, ctx, s, core.GroupQuery{Limit: 1}, "acme 702, idle 0").More {
+		if !wantGroups(c, ctx, s, admin.GroupQuery{Limit: 1}, "acme 702, idle 0").More {
 			t.Error("the list claims to be complete")
 		}
-		wantGroups(c, ctx, s, core.GroupQuery{Queue: "mail"}, "globex 9, acme 4, idle 0")
-		wantGroups(c, ctx, s, core.GroupQuery{Prefix: "glo"}, "globex 9")
-		wantGroups(c, ctx, s, core.GroupQuery{Name: "acme"}, "acme 702")
-		wantGroups(c, ctx, s, core.GroupQuery{Name: "unused"}, "unused 0")
+		wantGroups(c, ctx, s, admin.GroupQuery{Queue: "mail"}, "globex 9, acme 4, idle 0")
+		wantGroups(c, ctx, s, admin.GroupQuery{Prefix: "glo"}, "globex 9")
+		wantGroups(c, ctx, s, admin.GroupQuery{Name: "acme"}, "acme 702")
+		wantGroups(c, ctx, s, admin.GroupQuery{Name: "unused"}, "unused 0")
 
-		scoped := core.WithAccess(ctx, core.Access{{Role: core.RoleViewer, Prefixes: []string{"acme"}, Queues: []string{"mail"}}})
-		wantGroups(c, scoped, s, core.GroupQuery{}, "acme 4")
-		if _, err := s.Groups(scoped, core.GroupQuery{Name: "globex"}); !errors.Is(err, core.ErrForbidden) {
+		scoped := admin.WithAccess(ctx, admin.Access{{Role: admintype.RoleViewer, Prefixes: []string{"acme"}, Queues: []string{"mail"}}})
+		wantGroups(c, scoped, s, admin.GroupQuery{}, "acme 4")
+		if _, err := admin.New(s).Groups(scoped, admin.GroupQuery{Name: "globex"}); !errors.Is(err, core.ErrForbidden) {
 			t.Errorf("a group outside the scope: %v", err)
 		}
 	})
@@ -89,7 +91,7 @@ func TestGroupsNamesTheBlockingTask(t *testing.T) {
 		c.Start(core.Options{Drain: -1}, actsAsLabelled)
 		time.Sleep(10 * time.Second)
 
-		list := wantGroups(c, ctx, s, core.GroupQuery{}, "fails 300, hangs 300, paused 300")
+		list := wantGroups(c, ctx, s, admin.GroupQuery{}, "fails 300, hangs 300, paused 300")
 		for i, state := range []core.TaskState{core.TaskRetrying, core.TaskRunning, core.TaskPaused} {
 			b := list.Groups[i].Blocking
 			if b == nil || b.ID != "work~z-"+list.Groups[i].Name || b.State != state || b.Since.IsZero() {
@@ -100,8 +102,8 @@ func TestGroupsNamesTheBlockingTask(t *testing.T) {
 			t.Errorf("got %+v", b)
 		}
 
-		scoped := core.WithAccess(ctx, core.Access{{Role: core.RoleViewer, Prefixes: []string{"fails"}}})
-		hidden := wantGroups(c, scoped, s, core.GroupQuery{}, "fails 300").Groups[0].Blocking
+		scoped := admin.WithAccess(ctx, admin.Access{{Role: admintype.RoleViewer, Prefixes: []string{"fails"}}})
+		hidden := wantGroups(c, scoped, s, admin.GroupQuery{}, "fails 300").Groups[0].Blocking
 		if hidden.ID != "" || hidden.Error != "" {
 			t.Errorf("a task outside the scope: %+v", hidden)
 		}
@@ -126,7 +128,7 @@ func TestGroupsThatShareALineAreCountedApart(t *testing.T) {
 		time.Sleep(time.Second)
 		enqueueBatch(c, 900, same(core.Task{Group: large, GroupLimit: 2}))
 		time.Sleep(time.Second)
-		wantGroups(c, t.Context(), c.Client(), core.GroupQuery{}, large+" ~900, "+small+" ~256")
+		wantGroups(c, t.Context(), c.Client(), admin.GroupQuery{}, large+" ~900, "+small+" ~256")
 	})
 }
 
@@ -178,7 +180,7 @@ func TestHeavy_GroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
 			meter := &indexMeter{Store: c.Store, counter: counter}
 			s, err := core.New(meter, nil)
 			c.Must(err)
-			list, err := s.Groups(t.Context(), core.GroupQuery{})
+			list, err := admin.New(s).Groups(t.Context(), admin.GroupQuery{})
 			c.Must(err)
 			first := list.Groups[0]
 			right := first.Waiting == 2001 && !first.Estimated
@@ -191,7 +193,7 @@ func TestHeavy_GroupsFindsTheLargeTenantAtABoundedCost(t *testing.T) {
 			if meter.calls.Load() > 400 || meter.entries.Load() > 16_000 {
 				t.Errorf("%d calls have read %d entries", meter.calls.Load(), meter.entries.Load())
 			}
-			wantGroups(c, t.Context(), s, core.GroupQuery{Prefix: tiny}, tiny+" 1")
+			wantGroups(c, t.Context(), s, admin.GroupQuery{Prefix: tiny}, tiny+" 1")
 		}
 
 		filter := core.TaskFilter{Group: large, State: core.TaskWaiting}
@@ -218,6 +220,6 @@ func TestRelease_GroupsFindsTheLargeTenantBeyondTheSample(t *testing.T) {
 		large := lastGroup("large")
 		enqueueBatch(c, 1000, same(core.Task{Group: large, GroupLimit: 2}))
 		time.Sleep(time.Second)
-		wantGroups(c, t.Context(), c.Client(), core.GroupQuery{Limit: 1}, large+" 1000")
+		wantGroups(c, t.Context(), c.Client(), admin.GroupQuery{Limit: 1}, large+" 1000")
 	})
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
@@ -37,17 +37,17 @@ type Middleware func(Handler) Handler
 
 // Permanent marks err as not retryable, so the run fails at once. It returns nil if err is nil.
 func Permanent(err error) error {
-	if isNil(err) {
+	if report.IsNil(err) {
 		return nil
 	}
 	return &retryHintError{err: err, permanent: true}
 }
 
-// RetryAfter wraps err so that the next retry is delayed by at least d. [Retry.Jitter] lengthens d by
+// RetryAfter wraps err so that the next retry is delayed by at least d. [jobtype.Retry.Jitter] lengthens d by
 // up to its fraction, so that throttled runs do not return together. The retry counts towards
-// [Retry.Max]. RetryAfter returns nil if err is nil.
+// [jobtype.Retry.Max]. RetryAfter returns nil if err is nil.
 func RetryAfter(err error, d time.Duration) error {
-	if isNil(err) {
+	if report.IsNil(err) {
 		return nil
 	}
 	return &retryHintError{err: err, after: d}
@@ -55,7 +55,7 @@ func RetryAfter(err error, d time.Duration) error {
 
 // Snooze returns an error that postpones the run by d. A handler returns this error when it cannot
 // do its work yet, for example because another service is busy. The run then gets another attempt,
-// which does not count towards [Retry.Max]. A run can snooze any number of times.
+// which does not count towards [jobtype.Retry.Max]. A run can snooze any number of times.
 func Snooze(d time.Duration) error {
 	d = max(0, min(d, validate.MaxDuration))
 	return &retryHintError{err: fmt.Errorf("%w for %v", ErrSnoozed, d), after: d, snooze: true}
@@ -65,19 +65,10 @@ func Snooze(d time.Duration) error {
 // ErrSnoozed itself does not postpone a run.
 var ErrSnoozed = errors.New("snoozed")
 
-// isNil reports whether err is nil or holds a nil pointer.
-func isNil(err error) bool {
-	if err == nil {
-		return true
-	}
-	v := reflect.ValueOf(err)
-	return v.Kind() == reflect.Pointer && v.IsNil()
-}
-
 // withoutTypedNil turns a typed nil from h into nil, so that middleware sees a success.
 func withoutTypedNil(h Handler) Handler {
 	return func(ctx context.Context, run Run) error {
-		if err := h(ctx, run); !isNil(err) {
+		if err := h(ctx, run); !report.IsNil(err) {
 			return err
 		}
 		return nil

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/runner"
 )
 
@@ -18,7 +18,7 @@ func (s *Scheduler) adaptHandler(handler Handler) runner.Handler {
 	return func(ctx context.Context, claimed runner.ClaimedRun) (failed *runner.Failure) {
 		defer func() {
 			if p := recover(); p != nil {
-				err := panicError(p, debug.Stack())
+				err := report.PanicError(p, debug.Stack())
 				failed = &runner.Failure{Err: err, Text: err.Error()}
 			}
 		}()
@@ -37,7 +37,7 @@ func (s *Scheduler) adaptHandler(handler Handler) runner.Handler {
 }
 
 // runOf returns the Run that is passed to the handler.
-func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params jobdef.Values) Run {
+func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params ParamValues) Run {
 	spec := claimed.Spec
 	r := claimed.Run
 	return Run{
@@ -45,13 +45,13 @@ func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params jobdef.Values) Run 
 		Nominal:     r.Nominal.Time(),
 		Attempt:     r.Attempt,
 		Token:       r.Token,
-		Cause:       Cause(r.Cause),
-		After:       Trigger(r.Origin.Trigger()),
+		Cause:       r.Cause,
+		After:       r.Origin.Trigger(),
 		LastAttempt: claimed.LastAttempt,
 		LastSuccess: claimed.LastSuccess.Time(),
-		Checkpoint:  Payload{claimed.Checkpoint.Payload()},
+		Checkpoint:  claimed.Checkpoint.Payload(),
 		Handler:     spec.HandlerName(),
-		Payload:     Payload{spec.Payload},
+		Payload:     spec.Payload,
 		Queue:       spec.QueueName(),
 		Labels:      spec.Labels,
 		Timeout:     spec.Timeout,
@@ -63,15 +63,15 @@ func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params jobdef.Values) Run 
 		out:         claimed.Output,
 		scheduler:   s,
 
-		Params:         ParamValues{params},
-		DeclaredParams: convertAll(spec.Params, publicParam),
+		Params:         params,
+		DeclaredParams: jobdef.CloneParams(spec.Params),
 	}
 }
 
 // failureOf inspects err, and returns nil for a success. The methods of err are user code, so the
 // caller must recover from panics.
 func failureOf(err error) *runner.Failure {
-	if isNil(err) {
+	if report.IsNil(err) {
 		return nil
 	}
 	f := &runner.Failure{Err: err, Text: err.Error(), Interrupted: errors.Is(err, ErrInterrupted)}
@@ -81,37 +81,4 @@ func failureOf(err error) *runner.Failure {
 		f.After = v.after
 	}
 	return f
-}
-
-// panicError converts a handler's panic to an error. Stored errors are truncated, so the stack
-// trace starts at the frame that panicked.
-func panicError(value any, stack []byte) (err error) {
-	defer func() {
-		if recover() != nil { // formatting the value panicked too
-			err = fmt.Errorf("panic with an unprintable value of type %T; stack trace:\n%s", value, trimPanicFrames(stack))
-		}
-	}()
-	if cause, ok := value.(error); ok && !isNil(cause) {
-		return fmt.Errorf("panic: %w\n%s", cause, trimPanicFrames(stack))
-	}
-	return fmt.Errorf("panic: %v\n%s", value, trimPanicFrames(stack))
-}
-
-// trimPanicFrames removes the frames of the runtime and of this package from the top of a stack
-// trace. Each frame takes two lines.
-func trimPanicFrames(stack []byte) []byte {
-	at := bytes.LastIndex(stack, []byte("\npanic("))
-	if at < 0 {
-		return stack
-	}
-	rest := stack[at+1:]
-	for bytes.HasPrefix(rest, []byte("panic(")) || bytes.HasPrefix(rest, []byte("runtime.")) {
-		for range 2 {
-			_, rest, _ = bytes.Cut(rest, []byte("\n"))
-		}
-	}
-	if len(rest) == 0 {
-		return stack
-	}
-	return rest
 }

@@ -4,6 +4,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+
+	"github.com/belfry-io/belfry/core/internal/report"
 )
 
 // TestPanicErrorStartsAtPanicSite checks that a panic's stack trace starts with the function that
@@ -26,7 +28,7 @@ func TestPanicErrorStartsAtPanicSite(t *testing.T) {
 }
 
 func textOfPanic(f func()) (text string) {
-	defer func() { text = panicError(recover(), debug.Stack()).Error() }()
+	defer func() { text = report.PanicError(recover(), debug.Stack()).Error() }()
 	f()
 	return ""
 }

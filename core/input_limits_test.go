@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
@@ -80,12 +82,12 @@ func TestTimesBeyondTheLastYearAreRejected(t *testing.T) {
 			time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC),
 			time.Date(9_999, 12, 31, 23, 0, 0, 0, time.FixedZone("", -5*60*60)),
 		} {
-			_, badToken := s.CreateToken(ctx, core.Token{Name: "token", Role: core.RoleViewer, Expires: late})
+			_, badToken := admin.New(s).CreateToken(ctx, admintype.Token{Name: "token", Role: admintype.RoleViewer, Expires: late})
 			_, badSkip := s.Skip(ctx, "job", "", late)
 			_, badTask := s.Enqueue(ctx, core.Task{Handler: "work", At: late})
 			for name, err := range map[string]error{
 				"token": badToken, "skip": badSkip, "task": badTask,
-				"hold":  s.Hold(ctx, core.Hold{Reason: "late", Until: late}),
+				"hold":  admin.New(s).Hold(ctx, admintype.Hold{Reason: "late", Until: late}),
 				"pause": s.Pause(ctx, "job", "", late),
 			} {
 				if !errors.Is(err, core.ErrInvalid) {

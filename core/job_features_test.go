@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
@@ -81,7 +82,7 @@ func TestOrderedTaskWithUnknownFeatureKeepsItsPlace(t *testing.T) {
 		}
 		queues, err := client.Queues(ctx)
 		c.Must(err)
-		if got := queues[0].Unserved; len(got) != 1 || got[0] != (core.UnservedTasks{Handler: "work", Tasks: 1, Feature: "moon-phase"}) {
+		if got := queues[0].Unserved; len(got) != 1 || got[0] != (admintype.UnservedTasks{Handler: "work", Tasks: 1, Feature: "moon-phase"}) {
 			t.Errorf("unserved: %+v", got)
 		}
 

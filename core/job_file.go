@@ -8,7 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/authz"
+	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -36,7 +39,7 @@ type PutOptions struct {
 	Calendars []Calendar
 
 	// If DryRun is true, PutAll computes the results without writing to the store. A dry run checks
-	// the scope of an [Access] as usual, but needs only [RoleViewer].
+	// the scope of an admin.Access as usual, but needs only [admintype.RoleViewer].
 	DryRun bool
 }
 
@@ -94,21 +97,21 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job, o PutOptions) iter.S
 		}
 		for from := 0; from < len(jobs); {
 			page := pageOf(jobs[from:])
-			requests := make([]*request, len(page))
+			requests := make([]*request.Request, len(page))
 			for i := range page {
 				requests[i] = o.request(&page[i])
 			}
-			if err := s.requestAll(ctx, requests, o.DryRun); err != nil {
+			if err := s.requests.DoAll(ctx, requests, o.DryRun); err != nil {
 				yield(PutResult{}, fmt.Errorf("put jobs: %w", err))
 				return
 			}
 			for i, req := range requests {
-				req.concealFailure(accessOf(ctx))
-				if req.err != nil && !concernsOneJob(req.err) {
-					yield(PutResult{}, req.err)
+				req.ConcealFailure(authz.Of(ctx))
+				if req.Err != nil && !concernsOneJob(req.Err) {
+					yield(PutResult{}, req.Err)
 					return
 				}
-				if !yield(req.result(&page[i]), nil) {
+				if !yield(putResultOf(req, &page[i]), nil) {
 					return
 				}
 			}
@@ -145,8 +148,8 @@ func (s *Scheduler) createCalendars(ctx context.Context, o *PutOptions) error {
 
 // requireSameDates returns an error if the calendar in rec excludes other dates than c.
 func requireSameDates(rec *Record, c *Calendar) error {
-	stored, err := decodeCalendar(rec)
-	if err != nil || slices.EqualFunc(stored.sorted(), c.sorted(), func(a, b DayOff) bool { return a.Compare(b) == 0 }) {
+	stored, err := request.DecodeCalendar(rec)
+	if err != nil || slices.EqualFunc(stored.Sorted(), c.Sorted(), func(a, b DayOff) bool { return a.Compare(b) == 0 }) {
 		return err
 	}
 	return &FieldError{
@@ -172,61 +175,56 @@ func pageOf(jobs []Job) []Job {
 }
 
 // request returns the request that puts j with these options.
-func (o *PutOptions) request(j *Job) *request {
+func (o *PutOptions) request(j *Job) *request.Request {
 	definition := j.internal()
-	req := newPut(definition)
-	req.options = o
+	req := request.NewPut(definition)
+	req.Owner = &request.Owner{Source: o.Source, TakeFrom: o.TakeFrom}
 	if o.DryRun {
-		req.assumed = o.Calendars
-		req.preview = true
+		req.Assumed = o.Calendars
+		req.Preview = true
 	}
 	file := step.PutSource{Name: o.Source, Past: true}
 	if p, paused := o.Paused[j.ID]; paused {
-		file.Paused = (*step.Paused)(&p)
+		file.Paused = &p
 	}
 	err := definition.ValidateStored()
 	if p, ok := o.Progress[j.ID]; ok {
-		file.Progress = p.internal()
+		file.Progress = &p
 		err = errors.Join(err, p.Validate())
 	}
-	req.events[0].Source = file
-	req.err = req.wrap(err)
+	req.Events[0].Source = file
+	req.Err = req.Wrap(err)
 	return req
 }
 
-// result returns the PutResult of a completed request.
-func (req *request) result(j *Job) PutResult {
-	r := PutResult{Job: j, Err: req.err}
-	if req.spec != nil && req.state.Mode != step.ModeDeleted {
-		r.Old = new(publicJob(&req.spec.Job))
-		r.OldSource = req.spec.Source
+// putResultOf returns the PutResult of a completed request.
+func putResultOf(req *request.Request, j *Job) PutResult {
+	r := PutResult{Job: j, Err: req.Err}
+	if req.Spec != nil && req.State.Mode != step.ModeDeleted {
+		r.Old = new(publicJob(&req.Spec.Job))
+		r.OldSource = req.Spec.Source
 	}
 	switch {
-	case req.err != nil:
+	case req.Err != nil:
 		r.Kind = PutRefused
 		return r
-	case r.Old == nil && req.spec != nil && !req.effects.Changed: // a cancelled task
+	case r.Old == nil && req.Spec != nil && !req.Effects.Changed: // a cancelled task
 		return r
 	case r.Old == nil:
 		r.Kind = PutCreated
-	case req.effects.Changed && req.changesModeOrDefinition():
+	case req.Effects.Changed && req.ChangesModeOrDefinition():
 		r.Kind = PutChanged
 	}
-	wasPaused := r.Old != nil && req.state.Mode == step.ModePaused
-	r.Paused = req.next.Mode == step.ModePaused && !wasPaused
-	r.StaysPaused = req.next.Mode == step.ModePaused && req.events[0].Source.Paused == nil
-	spec := req.effects.SpecOr(req.spec)
-	r.Finished = req.next.Finished(spec)
+	wasPaused := r.Old != nil && req.State.Mode == step.ModePaused
+	r.Paused = req.Next.Mode == step.ModePaused && !wasPaused
+	r.StaysPaused = req.Next.Mode == step.ModePaused && req.Events[0].Source.Paused == nil
+	spec := req.Effects.SpecOr(req.Spec)
+	r.Finished = req.Next.Finished(spec)
 	if spec != nil {
-		r.Next = nextFireOf(spec, &req.next)
-		r.Progress = new(publicProgress(step.ProgressOf(spec, &req.next, req.now)))
+		r.Next = nextFireOf(spec, &req.Next)
+		r.Progress = new(step.ProgressOf(spec, &req.Next, req.Now))
 	}
 	return r
-}
-
-// changesModeOrDefinition compares an existing job before and after the request.
-func (req *request) changesModeOrDefinition() bool {
-	return req.next.Mode != req.state.Mode || !req.spec.Equal(&req.effects.SpecOr(req.spec).Job)
 }
 
 // Prune deletes the jobs with the given IDs and returns the number of jobs deleted. The source
@@ -237,7 +235,7 @@ func (s *Scheduler) Prune(ctx context.Context, source string, ids []string) (int
 }
 
 // MarkLeft records that the jobs with the given IDs are no longer in their job file. The source
-// argument is the name of that file. The current time is saved in each job's [Source.Left] field.
+// argument is the name of that file. The current time is saved in each job's [jobtype.Source.Left] field.
 // The jobs stay in the store and keep running, and another file may take them over.
 func (s *Scheduler) MarkLeft(ctx context.Context, source string, ids []string) error {
 	_, err := s.applyToAll(ctx, ids, step.Event{Type: step.EventRemovedFromSource, Source: step.PutSource{Name: source}})
@@ -247,16 +245,16 @@ func (s *Scheduler) MarkLeft(ctx context.Context, source string, ids []string) e
 func (s *Scheduler) applyToAll(ctx context.Context, ids []string, event step.Event) (int, error) {
 	n := 0
 	for page := range slices.Chunk(ids, MaxBatch) {
-		requests := convertAll(page, func(id string) *request { return newRequest("prune", id, event) })
-		if err := s.requestAll(ctx, requests, false); err != nil {
+		requests := format.ConvertAll(page, func(id string) *request.Request { return request.New("prune", id, event) })
+		if err := s.requests.DoAll(ctx, requests, false); err != nil {
 			return n, fmt.Errorf("prune jobs: %w", err)
 		}
 		for _, req := range requests {
 			switch {
-			case req.err == nil:
+			case req.Err == nil:
 				n++
-			case !errors.Is(req.err, ErrNotFound):
-				return n, req.err
+			case !errors.Is(req.Err, ErrNotFound):
+				return n, req.Err
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
@@ -154,7 +155,7 @@ func TestOnlyItsFileClearsTheMarkOfARemovedJob(t *testing.T) {
 
 		c.Must(s.Edit(ctx, "report", func(j *core.Job) error { j.Priority = 1; return nil }))
 		wantMark("an edit", marked)
-		_, err := s.Rollback(ctx, "report", "")
+		_, err := admin.New(s).Rollback(ctx, "report", "")
 		c.Must(err)
 		wantMark("a rollback", marked)
 		c.Must(putCalendar(core.DayOff{Day: core.DayOf(time.Now().Date()) + 1}))

@@ -1,16 +1,16 @@
 package core
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // A JobQuery filters the jobs returned by [Scheduler.Jobs]. Empty fields match all jobs.
@@ -40,8 +40,8 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 		}
 
 		left := q.Limit
-		access := accessOf(ctx)
-		for recs, err := range visiblePages(ctx, s.store, access, q) {
+		access := authz.Of(ctx)
+		for recs, err := range authz.VisiblePages(ctx, s.store, access, authz.Range{Prefix: q.Prefix, After: q.After, SkipTasks: q.SkipTasks}) {
 			if err != nil {
 				yield(JobStatus{}, fmt.Errorf("list jobs: %w", err))
 				return
@@ -52,7 +52,7 @@ func (s *Scheduler) Jobs(ctx context.Context, q JobQuery) iter.Seq2[JobStatus, e
 					continue
 				}
 				state, spec := step.DecodeRecord(&recs[i])
-				if spec == nil || !q.selects(spec, &state) || !access.allowsJob(RoleViewer, &spec.Job) {
+				if spec == nil || !q.selects(spec, &state) || !access.AllowsJob(admintype.RoleViewer, &spec.Job) {
 					continue
 				}
 				status := statusOf(recs[i].Version, spec, &state, now)
@@ -78,25 +78,7 @@ func (s *Scheduler) beginListing(ctx context.Context) (names map[string]string, 
 	if err != nil {
 		return nil, err
 	}
-	return s.podNames(ctx)
-}
-
-// jobPages returns an iterator over the pages of a listing of jobs, with their definitions. The
-// first page is small unless q.Limit is set, and later pages grow. If skipTasks is true, a page
-// that ends with a task is followed by the first record after all tasks with the same prefix.
-func jobPages(ctx context.Context, store Store, q ListQuery, skipTasks bool) iter.Seq2[[]Record, error] { //nolint:revive // the flag is part of the query
-	size := cmp.Or(q.Limit, storeio.PageSize)
-	list := func(ctx context.Context, q ListQuery) ([]Record, error) {
-		if family, _, isTask := strings.Cut(q.After, keyspace.TaskMark); isTask && skipTasks {
-			q.After = family + keyspace.AfterTaskMark
-			size = storeio.PageSize
-		}
-		q.Spec = true
-		q.Limit = size
-		size = min(2*size, MaxBatch)
-		return store.List(ctx, q)
-	}
-	return storeio.ListPages(ctx, list, q)
+	return s.requests.PodNames(ctx)
 }
 
 func (q *JobQuery) selects(spec *jobdef.Spec, state *step.State) bool {

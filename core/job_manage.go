@@ -11,10 +11,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Put creates the jobs, or updates their definitions if they already exist. Put does not modify a
@@ -28,14 +31,14 @@ import (
 // age of that fire time:
 //
 //   - Up to a minute old: the job runs immediately.
-//   - Older, but within [Job.Retention] (a week by default): Put rejects the job.
+//   - Older, but within [jobtype.Job.Retention] (a week by default): Put rejects the job.
 //   - Beyond the retention, for an existing job: Put rejects the change.
 //   - Beyond the retention, for a new job: Put stores nothing and emits [EventSkipped]. The job may
 //     have already run and then expired from the store.
 //
 // Each job is written independently. Put returns one joined error that names the first 100 jobs
 // that failed and counts the others. An invalid definition causes a [*FieldError], which wraps
-// [ErrInvalid].
+// [ErrInvalid]. If s has handlers, Put returns [ErrConflict] beside a pod older than version 0.6.0.
 func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 	var errs errorList
 	valid := make([]*Job, 0, len(jobs))
@@ -46,17 +49,12 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 		}
 		valid = append(valid, &jobs[i])
 	}
-	if len(valid) > 0 && len(s.Handlers()) > 0 { // a pod that Run will refuse must change no job
-		if err := s.checkPeers(ctx, func() {}); err != nil {
-			return errors.Join(errs.err(), fmt.Errorf("put jobs: %w", err))
-		}
-	}
 
-	room := make([]request, min(len(valid), putPage)) // requests are large, so all pages reuse this slice
-	for page := range slices.Chunk(valid, putPage) {
-		requests := make([]*request, len(page))
+	room := make([]request.Request, min(len(valid), request.PutPage)) // requests are large, so all pages reuse this slice
+	for page := range slices.Chunk(valid, request.PutPage) {
+		requests := make([]*request.Request, len(page))
 		for i, j := range page {
-			room[i] = *newPut(j.internal())
+			room[i] = *request.NewPut(j.internal())
 			requests[i] = &room[i]
 		}
 		errs.add(s.putPage(ctx, requests)...)
@@ -66,33 +64,30 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 
 // reportExpiredOneOff emits EventSkipped if a one-off job was not stored because its time is older
 // than the retention period for finished one-off jobs.
-func (s *Scheduler) reportExpiredOneOff(req *request) {
-	at := req.effects.Past.Time()
+func (s *Scheduler) reportExpiredOneOff(req *request.Request) {
+	at := req.Effects.Past.Time()
 	if at.IsZero() {
 		return
 	}
-	trigger := Trigger{Job: req.id, Fire: at}
+	trigger := Trigger{Job: req.Id, Fire: at}
 	outcome := Outcome{
 		Trigger: trigger,
 		Kind:    SkippedMisfire,
 		Count:   1,
 		Reason:  "the one-off time is older than the job's retention (a week by default), so the job is treated as done and not stored",
 	}
-	s.notify(Event{Kind: EventSkipped, Time: s.clock.Now().Store.Time(), Trigger: trigger, Outcome: outcome})
+	s.requests.Notify(Event{Kind: EventSkipped, Time: s.clock.Now().Store.Time(), Trigger: trigger, Outcome: outcome})
 }
 
-// putPage is the maximum number of jobs written in one batch.
-const putPage = 100
-
 // putPage puts jobs in one batch.
-func (s *Scheduler) putPage(ctx context.Context, requests []*request) []error {
-	if err := s.requestAll(ctx, requests, false); err != nil {
+func (s *Scheduler) putPage(ctx context.Context, requests []*request.Request) []error {
+	if err := s.requests.DoAll(ctx, requests, false); err != nil {
 		return []error{fmt.Errorf("put jobs: %w", err)}
 	}
 	var errs []error
 	for _, req := range requests {
-		if req.err != nil {
-			errs = append(errs, req.err)
+		if req.Err != nil {
+			errs = append(errs, req.Err)
 			continue
 		}
 		s.reportExpiredOneOff(req)
@@ -106,7 +101,7 @@ func (s *Scheduler) Create(ctx context.Context, job Job) error {
 	if err := job.Validate(); err != nil {
 		return fmt.Errorf("create job %q: %w", job.ID, err)
 	}
-	return s.request(ctx, newRequest("create", job.ID, step.Event{Type: step.EventPut, Job: job.internal(), Create: true}))
+	return s.requests.Do(ctx, request.New("create", job.ID, step.Event{Type: step.EventPut, Job: job.internal(), Create: true}))
 }
 
 // Edit updates a job with an optimistic read-modify-write. It reads the job, passes the job to the
@@ -116,7 +111,7 @@ func (s *Scheduler) Create(ctx context.Context, job Job) error {
 // The change function must not modify the job's ID. If the function returns an error, Edit writes
 // nothing and returns that error. Edit returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error) error {
-	req := newJobRequest("edit", id, func(spec *jobdef.Spec, _ *step.State) (step.Event, error) {
+	req := request.NewForJob("edit", id, func(spec *jobdef.Spec, _ *step.State) (step.Event, error) {
 		j := publicJob(&spec.Job)
 		j.Labels = maps.Clone(j.Labels)
 		if err := change(&j); err != nil {
@@ -131,8 +126,8 @@ func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error
 		}
 		return step.Event{Type: step.EventPut, Job: j.internal(), Source: step.SourceOf(spec)}, j.Validate()
 	})
-	req.makes = step.EventPut
-	return s.request(ctx, req)
+	req.Makes = step.EventPut
+	return s.requests.Do(ctx, req)
 }
 
 // Delete deletes a job. The job's waiting triggers are cancelled. Running handlers continue, and
@@ -142,7 +137,7 @@ func (s *Scheduler) Edit(ctx context.Context, id string, change func(*Job) error
 // Delete returns [ErrNotFound] if the job does not exist. To delete many jobs,
 // [Scheduler.DeleteAll] is faster.
 func (s *Scheduler) Delete(ctx context.Context, id string) error {
-	return s.request(ctx, newRequest("delete", id, step.Event{Type: step.EventDelete}))
+	return s.requests.Do(ctx, request.New("delete", id, step.Event{Type: step.EventDelete}))
 }
 
 // Pause stops the job's schedule until the given time. If that time is zero, the job is paused
@@ -161,7 +156,7 @@ func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Tim
 		return fmt.Errorf("pause job %q: %w", id, err)
 	}
 	if !until.IsZero() && !until.After(s.clock.Now().Store.Time()) {
-		return fmt.Errorf("pause job %q: %w", id, errInThePast("until", until))
+		return fmt.Errorf("pause job %q: %w", id, validate.ErrInThePast("until", until))
 	}
 	if err := validate.StorableTime("until", until); err != nil {
 		return fmt.Errorf("pause job %q: %w", id, err)
@@ -170,7 +165,7 @@ func (s *Scheduler) Pause(ctx context.Context, id, reason string, until time.Tim
 	if strings.Contains(id, keyspace.TaskMark) {
 		return s.pauseTask(ctx, id, event)
 	}
-	return s.request(ctx, newRequest("pause", id, event))
+	return s.requests.Do(ctx, request.New("pause", id, event))
 }
 
 func checkReason(reason string) error {
@@ -187,7 +182,7 @@ func checkReason(reason string) error {
 // Resume ends a job's pause. The schedule continues with the first fire time after the current
 // time. Resume returns [ErrNotFound] if the job does not exist.
 func (s *Scheduler) Resume(ctx context.Context, id string) error {
-	return s.request(ctx, newRequest("resume", id, step.Event{Type: step.EventResume}))
+	return s.requests.Do(ctx, request.New("resume", id, step.Event{Type: step.EventResume}))
 }
 
 // Skip skips one or more of the job's scheduled runs. It returns an outcome that describes the
@@ -210,15 +205,15 @@ func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time
 	if err := cmp.Or(checkReason(reason), validate.StorableTime("until", until)); err != nil {
 		return Outcome{}, fmt.Errorf("skip job %q: %w", id, err)
 	}
-	req := newRequest("skip", id, step.Event{Type: step.EventSkip, Reason: reason, Until: clock.FromTime(until)})
-	if err := s.request(ctx, req); err != nil {
+	req := request.New("skip", id, step.Event{Type: step.EventSkip, Reason: reason, Until: clock.FromTime(until)})
+	if err := s.requests.Do(ctx, req); err != nil {
 		return Outcome{}, err
 	}
 
 	var all Outcome
-	for i := range req.effects.Ended {
-		e := &req.effects.Ended[i]
-		o := publicOutcome(*step.OutcomeOf(req.spec, e, step.NoPod))
+	for i := range req.Effects.Ended {
+		e := &req.Effects.Ended[i]
+		o := step.OutcomeOf(req.Spec, e, step.NoPod).Outcome
 		switch {
 		case !o.OnRequest(): // the same state transition can record other outcomes too
 		case all.Count == 0:
@@ -237,13 +232,13 @@ func (s *Scheduler) Skip(ctx context.Context, id, reason string, until time.Time
 // times, and their "skipped" outcomes are removed from the job's history and counters.
 //
 // Unskip returns [ErrNotFound] if the job does not exist.
-func (s *Scheduler) Unskip(ctx context.Context, id string) ([]Skip, error) {
-	var cancelled []Skip
-	req := newJobRequest("unskip", id, func(spec *jobdef.Spec, state *step.State) (step.Event, error) {
-		cancelled = publicProgress(step.ProgressOf(spec, state, s.clock.Now().Store)).Skips
+func (s *Scheduler) Unskip(ctx context.Context, id string) ([]jobtype.Skip, error) {
+	var cancelled []jobtype.Skip
+	req := request.NewForJob("unskip", id, func(spec *jobdef.Spec, state *step.State) (step.Event, error) {
+		cancelled = step.ProgressOf(spec, state, s.clock.Now().Store).Skips
 		return step.Event{Type: step.EventUnskip}, nil
 	})
-	if err := s.request(ctx, req); err != nil {
+	if err := s.requests.Do(ctx, req); err != nil {
 		return nil, err
 	}
 	return cancelled, nil
@@ -271,7 +266,7 @@ func (s *Scheduler) RunNow(ctx context.Context, id string) (Trigger, error) {
 // it has an [AfterCompletion] schedule.
 func (s *Scheduler) Backfill(ctx context.Context, id string, from, to time.Time) (int, error) {
 	n := 0
-	req := newJobRequest("backfill", id, func(spec *jobdef.Spec, _ *step.State) (step.Event, error) {
+	req := request.NewForJob("backfill", id, func(spec *jobdef.Spec, _ *step.State) (step.Event, error) {
 		n = spec.CountFires(spec.FirstFrom(clock.FromTime(from)), clock.FromTime(to))
 		if n > jobdef.MaxBackfillFires {
 			return step.Event{}, &FieldError{
@@ -289,7 +284,7 @@ func (s *Scheduler) Backfill(ctx context.Context, id string, from, to time.Time)
 			Remedy:  "use an end time after the start time",
 		})
 	}
-	if err := s.request(ctx, req); err != nil {
+	if err := s.requests.Do(ctx, req); err != nil {
 		return 0, err
 	}
 	return n, nil
@@ -298,12 +293,12 @@ func (s *Scheduler) Backfill(ctx context.Context, id string, from, to time.Time)
 // EndBackfills stops all of the job's backfills and returns the unfinished time range of each one.
 // Runs that the backfills have already created continue; use [Scheduler.Cancel] to stop those runs.
 // EndBackfills returns [ErrNotFound] if the job does not exist.
-func (s *Scheduler) EndBackfills(ctx context.Context, id string) ([]Fill, error) {
-	req := newRequest("end the backfills of", id, step.Event{Type: step.EventEndBackfills})
-	if err := s.request(ctx, req); err != nil {
+func (s *Scheduler) EndBackfills(ctx context.Context, id string) ([]jobtype.Fill, error) {
+	req := request.New("end the backfills of", id, step.Event{Type: step.EventEndBackfills})
+	if err := s.requests.Do(ctx, req); err != nil {
 		return nil, err
 	}
-	return req.backfills, nil
+	return req.Backfills, nil
 }
 
 // Cancel cancels the active run for trigger t. If t is the first of [JobStatus.IrregularFailures], Cancel
@@ -316,14 +311,14 @@ func (s *Scheduler) EndBackfills(ctx context.Context, id string) ([]Fill, error)
 // The pod that is running the handler is usually notified at once. If the notification is lost, the
 // pod detects the cancellation later. That delay is at most half of the pod's session TTL.
 //
-// If [Job.EveryPod] is set, the job has a separate run on each pod. [JobStatus.Pending] lists those
+// If [jobtype.Job.EveryPod] is set, the job has a separate run on each pod. [JobStatus.Pending] lists those
 // runs. Call Cancel once for each run.
 func (s *Scheduler) Cancel(ctx context.Context, t Trigger, reason string) error {
 	reason = cmp.Or(reason, "cancelled")
 	if err := checkReason(reason); err != nil {
 		return fmt.Errorf("cancel %s: %w", t, err)
 	}
-	return s.request(ctx, newRequest("cancel", t.Job, step.Event{Type: step.EventCancel, Fire: clock.FromTime(t.Fire), Reason: reason}))
+	return s.requests.Do(ctx, request.New("cancel", t.Job, step.Event{Type: step.EventCancel, Fire: clock.FromTime(t.Fire), Reason: reason}))
 }
 
 // deletePage is the maximum number of jobs deleted in one batch.
@@ -336,19 +331,19 @@ func (s *Scheduler) DeleteAll(ctx context.Context, ids ...string) (map[string]in
 	deleted := make(map[string]int, min(len(ids), deletePage))
 	var errs errorList
 	for page := range slices.Chunk(ids, deletePage) {
-		requests := convertAll(page, func(id string) *request { return newRequest("delete", id, step.Event{Type: step.EventDelete}) })
-		if err := s.requestAll(ctx, requests, false); err != nil {
+		requests := format.ConvertAll(page, func(id string) *request.Request { return request.New("delete", id, step.Event{Type: step.EventDelete}) })
+		if err := s.requests.DoAll(ctx, requests, false); err != nil {
 			errs.add(fmt.Errorf("delete jobs: %w", err))
 			break
 		}
 		for _, req := range requests {
 			// ErrNotFound after a lost response means that the batch deleted the job.
-			deletedByBatch := req.lost != nil && errors.Is(req.err, ErrNotFound)
-			if req.err != nil && !deletedByBatch {
-				errs.add(req.err)
+			deletedByBatch := req.Lost != nil && errors.Is(req.Err, ErrNotFound)
+			if req.Err != nil && !deletedByBatch {
+				errs.add(req.Err)
 				continue
 			}
-			deleted[req.id] = req.next.RunningHandlers(s.clock.Now().Store)
+			deleted[req.Id] = req.Next.RunningHandlers(s.clock.Now().Store)
 		}
 	}
 	return deleted, errs.err()

@@ -12,11 +12,12 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func withParams(job core.Job) core.Job {
-	job.Params = []core.Param{{Name: "who", Default: "all"}, {Name: "limit", Type: core.ParamInteger, Default: "0"}}
+	job.Params = []core.Param{{Name: "who", Default: "all"}, {Name: "limit", Type: jobtype.ParamInteger, Default: "0"}}
 	return job
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
@@ -79,7 +80,7 @@ func TestAnOriginIsNoPartOfTheSourceName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if *stored.Source != (core.Source{Name: "shop", Origin: origin}) || len(stored.Acts) != 1 {
+		if *stored.Source != (jobtype.Source{Name: "shop", Origin: origin}) || len(stored.Acts) != 1 {
 			t.Errorf("the job has the source %+v and the audit entries %+v", stored.Source, stored.Acts)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
@@ -68,7 +67,7 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	if len(c) > 0 {
 		return nil, fmt.Errorf("lock %q: %w", name, errors.Join(c...))
 	}
-	pod := s.pod.Load()
+	pod := s.requests.Pod.Load()
 	if pod == nil {
 		return nil, fmt.Errorf("lock %q: %w", name, errNotRunning)
 	}
@@ -139,7 +138,7 @@ func (l *Lock) update(ctx context.Context, change func(*records.Lock, *Record, *
 	return l.scheduler.client.Update(ctx, storeio.Update{
 		Keys:   []string{keyspace.LockPrefix + l.name},
 		Guard:  storeio.SharedByFleets,
-		Server: l.scheduler.server,
+		Server: l.scheduler.requests.Server,
 		Change: func(_ int, rec *Record, move *meta.Move) (*Op, error) {
 			if rec.Version == 0 {
 				return change(&records.Lock{}, rec, move)
@@ -195,56 +194,4 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	}
 	l.scheduler.untrackLock(l.claim)
 	return nil
-}
-
-// server returns the name of the store server that the pod is using. It returns "" if the pod is
-// not running or the server is unknown.
-func (s *Scheduler) server() string {
-	if pod := s.pod.Load(); pod != nil {
-		return pod.Status().Store.Server()
-	}
-	return ""
-}
-
-// LockInfo describes a held lock.
-type LockInfo struct {
-	Name    string    `json:"name"`
-	Pod     string    `json:"pod,omitempty"`
-	Session string    `json:"session"`
-	Token   uint64    `json:"token"`
-	Since   time.Time `json:"since"`
-}
-
-// Locks returns the locks that are currently held, sorted by name. A lock whose holder is dead
-// counts as free and is omitted.
-func (s *Scheduler) Locks(ctx context.Context) ([]LockInfo, error) {
-	liveness, err := s.liveness(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the sessions to find the lock holders: %w", err)
-	}
-	var locks []LockInfo
-	for recs, err := range storeio.ListPages(ctx, s.store.List, ListQuery{Prefix: keyspace.LockPrefix, Limit: storeio.PageSize}) {
-		if err != nil {
-			return nil, fmt.Errorf("cannot list the locks: %w", err)
-		}
-		for i := range recs {
-			lock, err := records.DecodeLock(recs[i].State)
-			if err != nil {
-				return nil, fmt.Errorf("cannot read lock record %s: %w", recs[i].Key, err)
-			}
-			name := strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix)
-			free := lock.Claim == "" || liveness(step.ClaimOwner(lock.Claim)) == step.Dead
-			if free || !accessOf(ctx).allowsName(RoleViewer, name) {
-				continue
-			}
-			locks = append(locks, LockInfo{
-				Name:    name,
-				Pod:     lock.Pod,
-				Session: step.ClaimOwner(lock.Claim),
-				Token:   lock.Token,
-				Since:   lock.Since.Time(),
-			})
-		}
-	}
-	return locks, nil
 }

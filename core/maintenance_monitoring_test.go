@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -37,11 +39,11 @@ func TestHeartbeatJobContinuesUnlessTheHoldIsStrict(t *testing.T) {
 	for _, queue := range []string{"", core.DefaultQueue} {
 		bubble.Test(t, func(t *testing.T) {
 			f := startMonitoredFleet(t)
-			f.check(f.Hold(t.Context(), core.Hold{Queue: queue, Reason: "upgrade"}))
+			f.check(f.Hold(t.Context(), admintype.Hold{Queue: queue, Reason: "upgrade"}))
 			f.wantStarts(6, 0)
-			f.check(f.Hold(t.Context(), core.Hold{Queue: queue, Reason: "upgrade", Strict: true}))
+			f.check(f.Hold(t.Context(), admintype.Hold{Queue: queue, Reason: "upgrade", Strict: true}))
 			f.wantStarts(0, 0)
-			f.check(f.Hold(t.Context(), core.Hold{Queue: queue, Reason: "upgrade"}))
+			f.check(f.Hold(t.Context(), admintype.Hold{Queue: queue, Reason: "upgrade"}))
 			f.wantStarts(6, 0)
 			f.check(f.Cordon(t.Context(), "a", ""))
 			f.wantStarts(6, 0)
@@ -54,8 +56,8 @@ func TestHeartbeatJobContinuesUnlessTheHoldIsStrict(t *testing.T) {
 func TestStrictHoldPrevailsOverAnother(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startMonitoredFleet(t)
-		f.check(f.Hold(t.Context(), core.Hold{Reason: "upgrade"}))
-		f.check(f.Hold(t.Context(), core.Hold{Queue: core.DefaultQueue, Reason: "repair", Strict: true}))
+		f.check(f.Hold(t.Context(), admintype.Hold{Reason: "upgrade"}))
+		f.check(f.Hold(t.Context(), admintype.Hold{Queue: core.DefaultQueue, Reason: "repair", Strict: true}))
 		f.wantStarts(0, 0)
 	})
 }
@@ -66,7 +68,7 @@ func TestHoldOfAnOlderVersionIsStrict(t *testing.T) {
 		applied, err := c.Store.Apply(t.Context(), []core.Op{{Old: core.Record{Key: old.Key}, New: old}})
 		c.Must(err)
 		c.Must(applied.Results[0].Err)
-		m, err := c.Client().Maintenance(t.Context())
+		m, err := admin.New(c.Client()).Maintenance(t.Context())
 		c.Must(err)
 		if len(m.Holds) != 1 || !m.Holds[0].Strict {
 			t.Errorf("the holds are %+v", m.Holds)
@@ -78,15 +80,15 @@ func TestScopedTokenCannotStoreMonitoringJobs(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startTeamFleet(t, nil)
 		heartbeat := teamJob("belfry:heartbeat", core.Manual(), "")
-		editor := core.WithActor(core.WithAccess(t.Context(), core.Access{{Role: core.RoleEditor}}), "ops")
+		editor := core.WithActor(admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleEditor}}), "ops")
 		f.check(f.Put(editor, heartbeat))
 		heartbeat.Timeout = time.Minute
-		for _, grant := range []core.Grant{
-			{Role: core.RoleEditor, Queues: []string{core.DefaultQueue}},
-			{Role: core.RoleEditor, Handlers: []string{"work", "belfry:notify:a"}},
-			{Role: core.RoleAdmin, Prefixes: []string{"belfry"}},
+		for _, grant := range []admintype.Grant{
+			{Role: admintype.RoleEditor, Queues: []string{core.DefaultQueue}},
+			{Role: admintype.RoleEditor, Handlers: []string{"work", "belfry:notify:a"}},
+			{Role: admintype.RoleAdmin, Prefixes: []string{"belfry"}},
 		} {
-			ctx := core.WithAccess(t.Context(), core.Access{grant})
+			ctx := admin.WithAccess(t.Context(), admin.Access{grant})
 			f.check(f.Put(ctx, teamJob("belfry-team", core.Manual(), "")))
 			errs := map[string]error{
 				"put":    f.Put(ctx, heartbeat),
@@ -115,10 +117,10 @@ func TestOnlyDeliveriesNamedAfterTheirHandlerAreMonitoringJobs(t *testing.T) {
 func TestReplacedHoldKeepsItsStart(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
 		s := c.Client()
-		c.Must(s.Hold(t.Context(), core.Hold{Reason: "upgrade", Strict: true}))
+		c.Must(admin.New(s).Hold(t.Context(), admintype.Hold{Reason: "upgrade", Strict: true}))
 		<-time.After(time.Minute)
-		c.Must(s.Hold(t.Context(), core.Hold{Reason: "extended"}))
-		m, err := s.Maintenance(t.Context())
+		c.Must(admin.New(s).Hold(t.Context(), admintype.Hold{Reason: "extended"}))
+		m, err := admin.New(s).Maintenance(t.Context())
 		c.Must(err)
 		if len(m.Holds) != 1 || m.Holds[0].Strict || time.Since(m.Holds[0].Since).Round(time.Second) != time.Minute {
 			t.Errorf("the holds are %+v", m.Holds)
@@ -148,7 +150,7 @@ func TestFinishingCoversTheRunsThatAreHeldBack(t *testing.T) {
 			job.Labels = map[string]string{"does": "wait"}
 			f.check(f.Put(t.Context(), job))
 			<-time.After(3 * time.Second)
-			f.check(f.Hold(t.Context(), core.Hold{Reason: "upgrade", Strict: c.strict}))
+			f.check(f.Hold(t.Context(), admintype.Hold{Reason: "upgrade", Strict: c.strict}))
 			<-time.After(3 * time.Second)
 			if finishing() != c.want {
 				t.Errorf("%+v: wrong while the job runs", c)

@@ -13,12 +13,14 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // A teamFleet is two pods whose handler records each start. A job's label "does" selects its behavior.
 type teamFleet struct {
-	*core.Scheduler
+	*admin.Client
 
 	t      *testing.T
 	mu     sync.Mutex
@@ -41,7 +43,7 @@ func startTeamFleet(t *testing.T, prepare func(*core.Scheduler)) *teamFleet {
 		s, err := core.New(store, &core.Options{Name: name, Queues: []string{core.DefaultQueue, "other"}, Logger: slog.New(slog.DiscardHandler)})
 		f.check(err)
 		s.Handle("work", f.handle)
-		if f.Scheduler = s; prepare != nil {
+		if f.Client = admin.New(s); prepare != nil {
 			prepare(s)
 		}
 		pods.Go(func() { _ = s.Run(ctx) })
@@ -104,7 +106,7 @@ func teamJob(id string, schedule core.Schedule, does string) core.Job {
 func TestHeavy_HoldStopsEveryKindOfStart(t *testing.T) {
 	// The queue's hold is shorter, because the other queue keeps running and makes virtual time expensive.
 	lengths := map[string]time.Duration{"fleet": 3 * time.Hour, "queue": 20 * time.Minute, "timed": 3 * time.Hour}
-	for _, h := range []core.Hold{{Reason: "fleet"}, {Reason: "queue", Queue: core.DefaultQueue}, {Reason: "timed"}} {
+	for _, h := range []admintype.Hold{{Reason: "fleet"}, {Reason: "queue", Queue: core.DefaultQueue}, {Reason: "timed"}} {
 		length := lengths[h.Reason]
 		t.Run(h.Reason, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {

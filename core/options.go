@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/validate"
 	"github.com/belfry-io/belfry/internal/base/shutdown"
@@ -27,7 +29,7 @@ type Options struct {
 	SessionTTL  time.Duration // time without heartbeats after which other pods take over, 1s to 10m; default: 10s
 	Drain       time.Duration // how long Run waits for handlers at shutdown; default: 30s; negative means no wait; see [Scheduler.Run] for the total
 
-	Labels map[string]string // up to 32 pod labels, which [Job.EveryPod] can select
+	Labels map[string]string // up to 32 pod labels, which [jobtype.Job.EveryPod] can select
 
 	// Standby prepares a store without jobs for a migration or a restore. Jobs that are stored in
 	// the meantime do not run until their counterparts have arrived, so they cannot run in two
@@ -138,5 +140,28 @@ func (o Options) checkMaxWaits(c *validate.Errors) {
 func (o Options) checkServed(c *validate.Errors, field, queue string) {
 	if !slices.Contains(o.Queues, queue) {
 		c.Field(field, fmt.Sprintf("the pod does not serve the queue %q", queue), "add it to the pod's queues, or remove the setting")
+	}
+}
+
+// OverdueAfter is how long due work may stay unclaimed before it is overdue. Its five seconds allow for
+// a slow store and for recovery from a recent fault.
+const OverdueAfter = fleet.OverdueAfter
+
+// forPod returns the options that a pod uses.
+func (o *Options) forPod() *pod.Options {
+	return &pod.Options{
+		Name:        o.Name,
+		Version:     o.Version,
+		Concurrency: o.Concurrency,
+		Queues:      o.Queues,
+		SessionTTL:  o.SessionTTL,
+		Drain:       o.Drain,
+		Labels:      o.Labels,
+		Logger:      o.Logger,
+		Adopt:       o.Adopt,
+
+		ReservedWorkers: o.ReservedWorkers,
+		QueueWeights:    o.QueueWeights,
+		QueueLimits:     o.QueueLimits,
 	}
 }

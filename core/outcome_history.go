@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -34,7 +35,7 @@ type OutcomeQuery struct {
 // Outcomes returns an iterator over the outcomes that match q. The newest outcome comes first. The
 // iteration stops after the first error.
 //
-// If q.Job is set, Outcomes reads that job's history (see [Job.Keep]). Otherwise it reads the
+// If q.Job is set, Outcomes reads that job's history (see [jobtype.Job.Keep]). Otherwise it reads the
 // incident log, which holds the latest 10,000 unsuccessful outcomes across all jobs. That log is not
 // corrected, so it keeps a skip that was undone and a [Lost] outcome that a late result has replaced.
 //
@@ -53,27 +54,6 @@ func (s *Scheduler) Outcomes(ctx context.Context, q OutcomeQuery) iter.Seq2[Outc
 			}
 			left--
 			if left == 0 {
-				return
-			}
-		}
-	}
-}
-
-// VisibleOutcomes returns the outcomes whose jobs the access in ctx may see (see [WithAccess]). Use it
-// for outcomes from another source, such as an archive.
-func (s *Scheduler) VisibleOutcomes(ctx context.Context, all iter.Seq2[Outcome, error]) iter.Seq2[Outcome, error] {
-	return func(yield func(Outcome, error) bool) {
-		visibility := s.newVisibility(ctx)
-		for o, err := range all {
-			visible := false
-			if err == nil {
-				visible, err = visibility.of(ctx, o.Job)
-			}
-			if err != nil {
-				yield(Outcome{}, err)
-				return
-			}
-			if visible && !yield(o, nil) {
 				return
 			}
 		}
@@ -117,12 +97,12 @@ func (s *Scheduler) history(ctx context.Context, query *OutcomeQuery) iter.Seq2[
 // log is ordered by end time, so reading stops at the edge of the query's time range.
 func (s *Scheduler) incidents(ctx context.Context, query *OutcomeQuery) iter.Seq2[Outcome, error] {
 	return func(yield func(Outcome, error) bool) {
-		names, err := s.podNames(ctx)
+		names, err := s.requests.PodNames(ctx)
 		if err != nil {
 			yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
 			return
 		}
-		visibility := s.newVisibility(ctx)
+		visibility := authz.NewVisibility(ctx, s.client)
 		for entries, err := range storeio.LogPages(ctx, s.store.Log, LogQuery{Limit: storeio.PageSize, Before: query.Until}) {
 			if err != nil {
 				yield(Outcome{}, fmt.Errorf("read incidents: %w", err))
@@ -138,7 +118,7 @@ func (s *Scheduler) incidents(ctx context.Context, query *OutcomeQuery) iter.Seq
 					yield(Outcome{}, err)
 					return
 				}
-				o.setPodNames(names)
+				nameOutcome(&o, names)
 				if selected && !yield(o, nil) {
 					return
 				}
@@ -151,7 +131,7 @@ func (s *Scheduler) incidents(ctx context.Context, query *OutcomeQuery) iter.Seq
 // jobs' histories, and each history is read at most once.
 type incidentPage struct {
 	store      Store
-	visibility *visibility
+	visibility *authz.Visibility
 	entries    []Entry
 	full       map[string]map[incidentRef]Outcome // complete outcomes, by record key
 }
@@ -168,12 +148,12 @@ type incidentRef struct {
 func (p *incidentPage) outcome(ctx context.Context, i int, query *OutcomeQuery) (o Outcome, selected bool, err error) {
 	e := &p.entries[i]
 	stored, cut, err := step.DecodeBrief(e.Data)
-	o = publicOutcome(stored)
+	o = stored.Outcome
 	if err != nil || !query.selects(&o) {
 		return o, false, err
 	}
 	// This check precedes reading the history, because an error in that read names the job.
-	visible, err := p.visibility.of(ctx, o.Job)
+	visible, err := p.visibility.Of(ctx, o.Job)
 	if err != nil || !visible {
 		return o, false, err
 	}
@@ -214,7 +194,7 @@ func (p *incidentPage) read(ctx context.Context, key string) error {
 			return err
 		}
 		if !cut {
-			whole[at] = publicOutcome(o)
+			whole[at] = o.Outcome
 		}
 	}
 	p.full = lazymap.Set(p.full, key, whole)

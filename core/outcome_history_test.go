@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
@@ -111,7 +112,7 @@ func TestOutcomesAreOrderedByEndTime(t *testing.T) {
 				<-time.After(time.Until(end) + delay)
 				return nil
 			})
-			f.Scheduler = s
+			f.Client = admin.New(s)
 			pods.Go(func() { _ = s.Run(ctx) })
 		}
 		<-time.After(3 * time.Second)

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/audit"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -16,36 +19,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
-// An Override controls all tasks and jobs of a group, or all tasks of a queue, without editing them. It
-// names either a Group or a Queue. Limit, Rate and Hold are separate settings, each with its own end.
-type Override struct {
-	Group string `json:"group,omitempty"`
-	Queue string `json:"queue,omitempty"`
-
-	// Limit replaces the GroupLimit of the group's tasks and jobs. [Task.Ordered] tasks still run one at a time.
-	Limit int `json:"limit,omitempty"`
-
-	// Rate replaces the GroupRate of the group's tasks and jobs. For a queue, it limits the starts of tasks
-	// on all pods together, in addition to the limits of their groups. Those starts are spread evenly
-	// over time, and the groups take turns.
-	Rate Rate `json:"rate,omitzero"`
-
-	// Hold stops all new attempts in the group, including retries. To hold a queue, use [Scheduler.Hold].
-	Hold bool `json:"hold,omitempty"`
-
-	Until  time.Time `json:"until,omitzero"` // zero means until [Scheduler.ClearOverride] is called
-	Reason string    `json:"reason,omitempty"`
-
-	// The Scheduler sets these fields.
-	Since time.Time `json:"since,omitzero"`
-	By    string    `json:"by,omitempty"`
-
-	// A Limit or Rate is temporary if it has an Until, and otherwise lasting. A temporary value suspends
-	// the lasting value, whichever was set first. The Scheduler sets these fields to the suspended value,
-	// which applies when the temporary value expires or is cleared.
-	ThenLimit int  `json:"then_limit,omitempty"`
-	ThenRate  Rate `json:"then_rate,omitzero"`
-}
+// An Override sets the Limit, Rate or Hold of a Group, or the Rate of a Queue, without editing its tasks
+// and jobs. See [admintype.Override].
+type Override = admintype.Override
 
 // An OverrideFilter selects settings of one Group or one Queue. If Limit, Rate and Hold are all false,
 // it selects all of them.
@@ -60,30 +36,30 @@ type OverrideFilter struct {
 
 // SetOverride stores the settings of o that are not zero, and leaves the other settings of its group or
 // queue as they are. Pods obey them within two seconds, but do not interrupt running attempts.
-// [Scheduler.Maintenance] lists the settings that are in effect.
+// admin.Client.Maintenance lists the settings that are in effect.
 //
-// A limit or rate without an end waits for a temporary one to end (see [Override.ThenLimit]), so a program
+// A limit or rate without an end waits for a temporary one to end (see [admintype.Override.ThenLimit]), so a program
 // can set its rates at every start. SetOverride returns [ErrExists] if the group has a hold that ends later.
 //
 // The list ignoredBy is always empty, because every supported pod obeys overrides.
-// A group needs [RoleOperator], and a queue needs the same access as a [Hold].
+// A group needs [admintype.RoleOperator], and a queue needs the same access as a [admintype.Hold].
 func (s *Scheduler) SetOverride(ctx context.Context, o Override) (ignoredBy []string, err error) {
 	subject := overrideSubject{group: o.Group, queue: o.Queue}
 	fail := func(err error) ([]string, error) { return nil, fmt.Errorf("set an override: %w", err) }
-	if err := cmp.Or(subject.check(ctx), o.validate()); err != nil {
+	if err := cmp.Or(subject.check(ctx), checkOverride(&o)); err != nil {
 		return fail(err)
 	}
 
 	err = s.changeOverrides(ctx, subject, "overridden", func(list *records.Overrides, now clock.Micros) (string, error) {
-		if err := checkEndsInFuture(o.Until, now); err != nil {
+		if err := validate.CheckEndsInFuture(o.Until, now); err != nil {
 			return "", err
 		}
 		if old, held := list.HoldOf(o.Group); held && o.Hold && records.Shortens(o.Until, old.Until) {
-			return "", errLongerHold(old.Until, old.By, old.Reason)
+			return "", records.ErrLongerHold(old.Until, old.By, old.Reason)
 		}
-		settings := o.settings(now, ActorOf(ctx))
+		settings := settingsOf(&o, now, authz.ActorOf(ctx))
 		list.Put(settings...)
-		return o.auditDetail(settings), list.CheckSize()
+		return overrideDetail(&o, settings), list.CheckSize()
 	})
 	if err != nil {
 		return fail(err)
@@ -106,7 +82,7 @@ func (s *Scheduler) ClearOverride(ctx context.Context, filter OverrideFilter) er
 	return nil
 }
 
-func (o *Override) validate() error {
+func checkOverride(o *Override) error {
 	var c validate.Errors
 	switch {
 	case o.Queue != "" && o.Limit != 0:
@@ -119,16 +95,16 @@ func (o *Override) validate() error {
 		c.Within("limit", o.Limit, 1, jobdef.MaxGroupSlots)
 	}
 	if !o.Rate.IsZero() {
-		jobdef.Rate(o.Rate).Validate(&c, "rate")
+		jobdef.CheckRate(&c, "rate", o.Rate)
 	}
 	c.Add(validate.StorableTime("until", o.Until))
 	c.Add(checkReason(o.Reason))
 	return errors.Join(c...)
 }
 
-// settings returns one stored override for each setting of o.
-func (o *Override) settings(now clock.Micros, by string) (list []records.Override) {
-	for _, setting := range []records.Override{{Limit: o.Limit}, {Rate: jobdef.Rate(o.Rate)}, {Hold: o.Hold}} {
+// settingsOf returns one stored override for each setting of o.
+func settingsOf(o *Override, now clock.Micros, by string) (list []records.Override) {
+	for _, setting := range []records.Override{{Limit: o.Limit}, {Rate: o.Rate}, {Hold: o.Hold}} {
 		if setting == (records.Override{}) {
 			continue
 		}
@@ -158,7 +134,7 @@ func (f *OverrideFilter) removeFrom(list *records.Overrides, now clock.Micros) (
 }
 
 func describeSettings(list []records.Override) string {
-	return strings.Join(convertAll(list, func(o records.Override) string { return o.Setting() }), ", ")
+	return strings.Join(format.ConvertAll(list, func(o records.Override) string { return o.Setting() }), ", ")
 }
 
 // An overrideSubject is a group or a queue.
@@ -173,10 +149,10 @@ func (t overrideSubject) check(ctx context.Context) error {
 	case t.queue != "":
 		c.Name("queue", t.queue, validate.MaxName)
 		if len(c) == 0 {
-			return requireQueueAdmin(ctx, t.queue)
+			return authz.RequireQueueAdmin(ctx, t.queue)
 		}
-	case !accessOf(ctx).allowsName(RoleOperator, t.group):
-		return forbidden(ctx, RoleOperator, "the group %q", t.group)
+	case !authz.Of(ctx).AllowsName(admintype.RoleOperator, t.group):
+		return authz.Forbidden(ctx, admintype.RoleOperator, "the group %q", t.group)
 	default:
 		c.IDOf("group", t.group, validate.MaxName, validate.IDPunctuation)
 	}
@@ -202,31 +178,16 @@ func (s *Scheduler) changeOverrides(ctx context.Context, subject overrideSubject
 		return err
 	}
 	if subject.group == "" {
-		return errors.Join(err, s.auditOther(ctx, AuditQueue, subject.queue, did, detail))
+		return errors.Join(err, s.audit.Add(ctx, admintype.AuditQueue, subject.queue, did, detail))
 	}
-	return errors.Join(err, s.auditOther(ctx, AuditGroup, subject.group, did, detail))
+	return errors.Join(err, s.audit.Add(ctx, admintype.AuditGroup, subject.group, did, detail))
 }
 
-// visibleOverrides converts the overrides that the access may read. A group's name can identify a tenant,
-// whereas a queue's rate concerns everyone, like a hold.
-func visibleOverrides(list records.Overrides, access Access) (visible []Override) {
-	for i := range list {
-		o := &list[i]
-		if o.Group == "" || access.allowsName(RoleViewer, o.Group) {
-			visible = append(visible, Override{
-				Group:     o.Group,
-				Queue:     o.Queue,
-				Limit:     o.Limit,
-				Rate:      Rate(o.Rate),
-				Hold:      o.Hold,
-				Until:     o.Until,
-				Reason:    o.Reason,
-				Since:     o.Since,
-				By:        o.By,
-				ThenLimit: o.ThenLimit,
-				ThenRate:  Rate(o.ThenRate),
-			})
-		}
+// overrideDetail returns the override's reason, followed by its settings and their end.
+func overrideDetail(o *Override, settings []records.Override) string {
+	terms := describeSettings(settings)
+	if !o.Until.IsZero() {
+		terms += ", until " + clock.SecondText(clock.FromTime(o.Until))
 	}
-	return visible
+	return audit.WithTerms(o.Reason, terms)
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
@@ -36,8 +38,8 @@ func TestLongerHoldErrorOmitsEmptyParts(t *testing.T) {
 			_, err = s.SetOverride(t.Context(), core.Override{Group: group, Hold: true, Until: soon})
 			check(err, old.terms)
 		}
-		c.Must(s.Hold(t.Context(), core.Hold{Reason: "repair"}))
-		check(s.Hold(t.Context(), core.Hold{Reason: "deploy", Until: soon}), `without an end: "repair"`)
+		c.Must(admin.New(s).Hold(t.Context(), admintype.Hold{Reason: "repair"}))
+		check(admin.New(s).Hold(t.Context(), admintype.Hold{Reason: "deploy", Until: soon}), `without an end: "repair"`)
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 )
 
@@ -236,7 +238,7 @@ func TestGroupCountsStartsUnderHiddenOverride(t *testing.T) {
 		c.Override(core.Override{Group: "acme", Rate: core.Rate{Starts: 3, Per: time.Hour}})
 		c.EnqueueBacklog(5, 0, core.Task{Group: "acme"})
 		time.Sleep(5 * time.Second)
-		ctx := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Prefixes: []string{"team/"}}})
+		ctx := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleViewer, Prefixes: []string{"team/"}}})
 		if group, err := c.Client().Group(ctx, "acme"); err != nil || group.Starts != 3 || len(group.Overrides) > 0 {
 			t.Errorf("got %+v, %v", group, err)
 		}
@@ -279,7 +281,7 @@ func TestFullListOfOverridesRefusesMore(t *testing.T) {
 		c.Must(err)
 	}
 	c.Must(s.ClearOverride(t.Context(), core.OverrideFilter{Group: "0"}))
-	m, err := s.Maintenance(t.Context())
+	m, err := admin.New(s).Maintenance(t.Context())
 	if err != nil || stored < 100 || stored == 200 || len(m.Overrides) != stored-1 {
 		t.Errorf("%d overrides were accepted, and %d are listed: %v", stored, len(m.Overrides), err)
 	}
@@ -288,21 +290,21 @@ func TestFullListOfOverridesRefusesMore(t *testing.T) {
 func TestOverridesObeyScopes(t *testing.T) {
 	c := clustertest.New(t)
 	s, rate := c.Client(), core.Rate{Starts: 1, Per: time.Second}
-	team := core.Grant{Role: core.RoleOperator, Prefixes: []string{"team/"}}
-	as := func(g core.Grant) context.Context {
-		return core.WithAccess(core.WithActor(t.Context(), "token"), core.Access{g})
+	team := admintype.Grant{Role: admintype.RoleOperator, Prefixes: []string{"team/"}}
+	as := func(g admintype.Grant) context.Context {
+		return admin.WithAccess(core.WithActor(t.Context(), "token"), admin.Access{g})
 	}
 	for _, test := range []struct {
-		grant    core.Grant
+		grant    admintype.Grant
 		override core.Override
 		want     error
 	}{
 		{team, core.Override{Group: "team/a", Hold: true}, nil},
 		{team, core.Override{Group: "other", Hold: true}, core.ErrForbidden},
-		{core.Grant{Role: core.RoleViewer}, core.Override{Group: "other", Hold: true}, core.ErrForbidden},
-		{core.Grant{Role: core.RoleOperator}, core.Override{Group: "other", Limit: 1}, nil},
-		{core.Grant{Role: core.RoleEditor}, core.Override{Queue: "q", Rate: rate}, core.ErrForbidden},
-		{core.Grant{Role: core.RoleAdmin, Queues: []string{"q"}}, core.Override{Queue: "q", Rate: rate}, nil},
+		{admintype.Grant{Role: admintype.RoleViewer}, core.Override{Group: "other", Hold: true}, core.ErrForbidden},
+		{admintype.Grant{Role: admintype.RoleOperator}, core.Override{Group: "other", Limit: 1}, nil},
+		{admintype.Grant{Role: admintype.RoleEditor}, core.Override{Queue: "q", Rate: rate}, core.ErrForbidden},
+		{admintype.Grant{Role: admintype.RoleAdmin, Queues: []string{"q"}}, core.Override{Queue: "q", Rate: rate}, nil},
 	} {
 		if _, err := s.SetOverride(as(test.grant), test.override); !errors.Is(err, test.want) {
 			t.Errorf("%+v: %v", test, err)
@@ -312,13 +314,13 @@ func TestOverridesObeyScopes(t *testing.T) {
 		t.Errorf("ClearOverride: %v", err)
 	}
 
-	m, err := s.Maintenance(as(team))
+	m, err := admin.New(s).Maintenance(as(team))
 	c.Must(err)
 	if len(m.Overrides) != 2 || m.Overrides[0].Queue != "q" || m.Overrides[1].Group != "team/a" {
 		t.Errorf("visible overrides: %+v", m.Overrides)
 	}
 	var log []string
-	for entry, err := range s.Audit(as(team), core.AuditQuery{}) {
+	for entry, err := range admin.New(s).Audit(as(team), admintype.AuditQuery{}) {
 		c.Must(err)
 		log = append(log, strings.Join([]string{entry.Kind, entry.Name, entry.Did, entry.Detail}, " "))
 	}

@@ -5,14 +5,15 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/belfry-io/belfry/core/internal/census"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/migrate"
 	"github.com/belfry-io/belfry/core/internal/outbox"
 	"github.com/belfry-io/belfry/core/internal/pod"
 	"github.com/belfry-io/belfry/core/internal/report"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/runner"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
@@ -21,9 +22,8 @@ import (
 type podHost struct {
 	scheduler  *Scheduler
 	pod        *pod.Pod
-	stripes    int
-	notifier   *notifier
-	census     censusInbox
+	notifier   *report.Notifier
+	census     *census.Maintainer
 	auditAdded chan struct{}
 	trends     atomic.Pointer[queueTrends]
 }
@@ -31,23 +31,22 @@ type podHost struct {
 func newPodHost(s *Scheduler, stripes int) *podHost {
 	h := &podHost{
 		scheduler:  s,
-		stripes:    stripes,
 		notifier:   s.notifier,
-		census:     censusInbox{wake: make(chan struct{}, 1)},
 		auditAdded: make(chan struct{}, 1),
 	}
 	handlers := make(map[string]runner.Handler, len(s.handlers))
 	for name, handler := range s.handlers {
 		handlers[name] = s.adaptHandler(handler)
 	}
-	h.pod = pod.New(s.opts.internal(), s.client, stripes, handlers, h)
+	h.pod = pod.New(s.opts.forPod(), s.client, stripes, handlers, h)
+	h.census = census.NewMaintainer(s.client, h.pod.Status(), stripes)
 	return h
 }
 
 // run runs the pod until ctx ends.
 func (h *podHost) run(ctx context.Context) error {
-	h.scheduler.pod.Store(h.pod)
-	defer h.scheduler.pod.Store(nil)
+	h.scheduler.requests.Pod.Store(h.pod)
+	defer h.scheduler.requests.Pod.Store(nil)
 
 	// The duties of job sets end with ctx, because a draining pod must not apply its declarations.
 	declarations := duty.NewRunner(ctx, h.pod.Status().Duty)
@@ -59,21 +58,21 @@ func (h *podHost) run(ctx context.Context) error {
 
 // Duties returns the background work of the features in this package.
 func (h *podHost) Duties() []duty.Duty {
-	return []duty.Duty{h.censusDuty(), h.auditDuty(), h.spaceDuty(), h.trendDuty(), h.sessionlessExpiryDuty()}
+	return []duty.Duty{h.census.Duty(), h.auditDuty(), h.spaceDuty(), h.trendDuty(), h.sessionlessExpiryDuty()}
 }
 
-func (h *podHost) Emit(event report.Event) { h.notifier.emit(publicEvent(&event)) }
+func (h *podHost) Emit(event Event) { h.notifier.Emit(event) }
 
-func (h *podHost) Wants(kind report.EventKind) bool { return h.notifier.wants(EventKind(kind)) }
+func (h *podHost) Wants(kind EventKind) bool { return h.notifier.Wants(kind) }
 
 func (h *podHost) Request(ctx context.Context, r outbox.Request) (outbox.Reply, error) {
-	req := &request{verb: r.Verb, id: r.Job, server: r.Server, events: []step.Event{r.Event}}
-	err := h.scheduler.request(ctx, req)
-	return outbox.Reply{Spec: req.spec, After: req.next}, err
+	req := &request.Request{Verb: r.Verb, Id: r.Job, Server: r.Server, Events: []step.Event{r.Event}}
+	err := h.scheduler.requests.Do(ctx, req)
+	return outbox.Reply{Spec: req.Spec, After: req.Next}, err
 }
 
 func (h *podHost) Describe(info *fleet.Info) {
-	info.ArchivesAudit = h.scheduler.archiveAudit != nil
+	info.ArchivesAudit = h.scheduler.audit.Keep != nil
 	info.Archive = h.scheduler.describeArchive()
 	info.ArchiveFormat = archiveFormat
 	info.Problems = h.scheduler.describeProblems()
@@ -86,9 +85,9 @@ func (h *podHost) Changed(key string) {
 	if strings.HasPrefix(key, keyspace.AuditPrefix) {
 		clock.Signal(h.auditAdded)
 	}
-	h.census.note(key)
+	h.census.Changed(key)
 }
 
 func (h *podHost) MoveFinished(ctx context.Context, id clock.Micros) {
-	_ = migrate.ReleaseWaiting(ctx, migrationHost{h.scheduler}, id) // the next poll tries again
+	_ = h.scheduler.internals.Transfer.ReleaseWaiting(ctx, id) // the next poll tries again
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -34,7 +35,7 @@ func TestOrderMatchesPastRuns(t *testing.T) {
 			s := c.Client()
 			for _, r := range all {
 				job := c.Job(r.Job).Job
-				order, err := s.Order(t.Context(), job, job.Due(r.Fire))
+				order, err := admin.New(s).Order(t.Context(), job, job.Due(r.Fire))
 				if err != nil || len(order) != 4 || order[0].Session != r.Session || order[0].Pod != r.Pod || !order[0].Able || order[0].Idle != "" {
 					t.Errorf("%s ran on %s, but the order is %+v, %v", r, r.Pod, order, err)
 				}
@@ -61,7 +62,7 @@ func TestOrderOfTheFuture(t *testing.T) {
 		dead.Kill()
 		time.Sleep(5 * time.Second)
 		job := core.Job{ID: "j", Handler: "nowhere", Schedule: core.Every(time.Hour)}
-		order, err := c.Client().Order(t.Context(), job, time.Now().Add(time.Hour))
+		order, err := admin.New(c.Client()).Order(t.Context(), job, time.Now().Add(time.Hour))
 		if err != nil || len(order) != 2 {
 			t.Fatalf("%+v, %v", order, err)
 		}
@@ -100,7 +101,7 @@ func TestLockOfADeadPodIsFree(t *testing.T) {
 		}
 		p.Kill()
 		for _, want := range []int{1, 0} {
-			locks, err := c.Client().Locks(t.Context())
+			locks, err := admin.New(c.Client()).Locks(t.Context())
 			if err != nil || len(locks) != want {
 				t.Errorf("want %d locks, got %+v, %v", want, locks, err)
 			}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -43,11 +45,11 @@ type QueueStatus struct {
 	In  float64 `json:"in"`
 	Out float64 `json:"out"`
 
-	Pods     int             `json:"pods"` // pods that serve the queue
-	Held     bool            `json:"held,omitempty"`
-	Unserved []UnservedTasks `json:"unserved,omitempty"` // sorted by handler
+	Pods     int                       `json:"pods"` // pods that serve the queue
+	Held     bool                      `json:"held,omitempty"`
+	Unserved []admintype.UnservedTasks `json:"unserved,omitempty"` // sorted by handler
 
-	Rate      Rate `json:"rate,omitzero"`        // see [Override.Rate]
+	Rate      Rate `json:"rate,omitzero"`        // see [admintype.Override.Rate]
 	Throttled bool `json:"throttled,omitempty"`  // tasks wait for that rate, so more pods would not help
 	GroupHeld bool `json:"group_held,omitempty"` // tasks wait in a group that is on hold
 
@@ -55,8 +57,8 @@ type QueueStatus struct {
 	// latest one, so a time long ago shows that something else keeps the tasks waiting.
 	NextStart time.Time `json:"-"`
 
-	ReadyByHandler []ReadyTasks  `json:"-"` // empty while the queue is held
-	MaxWait        time.Duration `json:"-"` // the lowest [Options.QueueMaxWaits] of the queue's pods, or 0
+	ReadyByHandler []admintype.ReadyTasks `json:"-"` // empty while the queue is held
+	MaxWait        time.Duration          `json:"-"` // the lowest [Options.QueueMaxWaits] of the queue's pods, or 0
 
 	// Trend holds four counts of the ready and waiting tasks, taken five minutes apart, oldest first. It
 	// is empty until one pod has taken all four during the same backlog.
@@ -68,20 +70,6 @@ type QueueStatus struct {
 
 	// AtLeast is true if the counts are lower bounds, because the store is not a [DueCounter].
 	AtLeast bool `json:"at_least,omitempty"`
-}
-
-// ReadyTasks counts the ready tasks of one handler in a queue.
-type ReadyTasks struct {
-	Tasks  int
-	Oldest string    // job ID; empty if the caller may not see that task
-	Since  time.Time // when the oldest task became due
-}
-
-// UnservedTasks counts the ready and waiting tasks of a handler that no pod of their queue can run.
-type UnservedTasks struct {
-	Handler string `json:"handler"`
-	Tasks   int    `json:"tasks"`
-	Feature string `json:"feature,omitempty"` // a feature that the pods with the handler lack; empty if no pod has the handler
 }
 
 // DrainTime estimates how long the pods need for the ready and waiting tasks at the current rates. It
@@ -119,7 +107,7 @@ func (q *QueueStatus) startsSteadily() bool {
 }
 
 // Queues returns the status of each queue that a pod serves or that tasks have used, sorted by name.
-// Under a limited [Access], it returns only the queues that a grant names.
+// Under a limited admin.Access, it returns only the queues that a grant names.
 //
 // The cost does not grow with the number of tasks, but a call can read tens of thousands of index
 // entries. Call it at most every few seconds.
@@ -127,7 +115,7 @@ func (s *Scheduler) Queues(ctx context.Context) ([]QueueStatus, error) {
 	fail := func(err error) ([]QueueStatus, error) {
 		return nil, fmt.Errorf("count the tasks of the queues: %w", err)
 	}
-	names, pods, err := s.queueNames(ctx)
+	names, pods, err := s.requests.QueueNames(ctx)
 	if err != nil {
 		return fail(err)
 	}
@@ -138,7 +126,7 @@ func (s *Scheduler) Queues(ctx context.Context) ([]QueueStatus, error) {
 	if err != nil {
 		return fail(err)
 	}
-	index, now, err := s.openIndex(ctx)
+	index, now, err := s.requests.OpenIndex(ctx)
 	if err != nil {
 		return fail(err)
 	}
@@ -149,27 +137,18 @@ func (s *Scheduler) Queues(ctx context.Context) ([]QueueStatus, error) {
 
 	list := []QueueStatus{}
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		if accessOf(ctx).AllowsQueue(RoleViewer, name) {
+		if authz.Of(ctx).AllowsQueue(admintype.RoleViewer, name) {
 			status := queueStatusOf(name, counts[name])
 			status.addPods(pods, counts[name], now)
 			status.Held = maintenance.OnHold(name, now)
-			status.Rate = Rate(maintenance.Overrides.OfQueue(name, now).Rate)
+			status.Rate = maintenance.Overrides.OfQueue(name, now).Rate
 			if !status.Held {
-				status.addRunnable(counts[name], accessOf(ctx))
+				status.addRunnable(counts[name], authz.Of(ctx))
 			}
 			list = append(list, status)
 		}
 	}
 	return list, nil
-}
-
-func (s *Scheduler) openIndex(ctx context.Context) (*taskindex.Index, clock.Micros, error) {
-	_, env, err := s.clientEnv(ctx)
-	if err != nil {
-		return nil, 0, err
-	}
-	index, err := taskindex.Open(ctx, s.client, env.Now)
-	return index, env.Now, err
 }
 
 func wholeTasks(estimate float64) int { return int(math.Round(estimate)) }
@@ -189,7 +168,7 @@ func queueStatusOf(name string, c *taskindex.Counts) QueueStatus {
 }
 
 // addRunnable adds the figures of the tasks that need only a worker.
-func (q *QueueStatus) addRunnable(c *taskindex.Counts, access Access) {
+func (q *QueueStatus) addRunnable(c *taskindex.Counts, access authz.Access) {
 	q.Runnable = wholeTasks(c.Runnable)
 	q.Throttled = c.Throttled
 	q.NextStart = c.NextStart.Time()
@@ -197,8 +176,8 @@ func (q *QueueStatus) addRunnable(c *taskindex.Counts, access Access) {
 	q.OldestReady = c.Oldest.Time()
 	for _, handler := range slices.Sorted(maps.Keys(c.Ready)) {
 		counted := c.Ready[handler]
-		ready := ReadyTasks{Tasks: wholeTasks(counted.Tasks), Since: counted.Oldest.ReadyAt.Time()}
-		if oldest := counted.Oldest.Job(); access.allowsJob(RoleViewer, oldest) {
+		ready := admintype.ReadyTasks{Tasks: wholeTasks(counted.Tasks), Since: counted.Oldest.ReadyAt.Time()}
+		if oldest := counted.Oldest.Job(); access.AllowsJob(admintype.RoleViewer, oldest) {
 			ready.Oldest = oldest.ID
 		}
 		q.ReadyByHandler = append(q.ReadyByHandler, ready)
@@ -233,17 +212,17 @@ func (q *QueueStatus) addPods(all []*fleet.Peer, c *taskindex.Counts, now clock.
 
 // unservedTasks returns the due tasks that none of the pods can run. The keys of due are qualified
 // handlers.
-func unservedTasks(pods []*fleet.Peer, due map[string]float64) (list []UnservedTasks) {
+func unservedTasks(pods []*fleet.Peer, due map[string]float64) (list []admintype.UnservedTasks) {
 	podWith := func(name string) int {
 		return slices.IndexFunc(pods, func(p *fleet.Peer) bool { return p.Status.HasHandler(name) })
 	}
-	byHandler := map[string]UnservedTasks{}
+	byHandler := map[string]admintype.UnservedTasks{}
 	for _, name := range slices.Sorted(maps.Keys(due)) {
 		if podWith(name) >= 0 {
 			continue
 		}
 		handler, needs := jobdef.SplitHandler(name)
-		tasks := UnservedTasks{Handler: handler, Tasks: byHandler[handler].Tasks + wholeTasks(due[name])}
+		tasks := admintype.UnservedTasks{Handler: handler, Tasks: byHandler[handler].Tasks + wholeTasks(due[name])}
 		if i := podWith(handler); i >= 0 {
 			tasks.Feature = jobdef.MissingFeatures(needs, pods[i].Status.Features)[0]
 		}

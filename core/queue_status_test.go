@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
@@ -101,7 +102,7 @@ func TestHeavy_QueuesCountAndListEachState(t *testing.T) {
 				if got := countsByState(&mail); !maps.Equal(got, want) || mail.Margin != 0 || mail.AtLeast {
 					t.Errorf("got %+v, want %v", mail, want)
 				}
-				unserved := []core.UnservedTasks{{Handler: "renamed", Tasks: n}}
+				unserved := []admintype.UnservedTasks{{Handler: "renamed", Tasks: n}}
 				if mail.Runnable != 4*n+2 || time.Since(mail.OldestReady) != 21*time.Second || !slices.Equal(mail.Unserved, unserved) {
 					t.Errorf("got %+v", mail)
 				}
@@ -226,7 +227,7 @@ func TestDrainTimeNeedsSteadyStarts(t *testing.T) {
 		"a task in a group":      {func(q *core.QueueStatus) { q.Waiting = 1 }, none},
 		"a hold":                 {func(q *core.QueueStatus) { q.Held = true }, none},
 		"lower bounds":           {func(q *core.QueueStatus) { q.AtLeast = true }, none},
-		"unserved tasks":         {func(q *core.QueueStatus) { q.Unserved = []core.UnservedTasks{{Handler: "old", Tasks: 1}} }, none},
+		"unserved tasks":         {func(q *core.QueueStatus) { q.Unserved = []admintype.UnservedTasks{{Handler: "old", Tasks: 1}} }, none},
 		"a rate with bursts":     {func(q *core.QueueStatus) { q.Rate = core.Rate{Starts: 120, Per: time.Minute} }, none},
 		"a new, lower rate":      {func(q *core.QueueStatus) { q.Rate = core.Rate{Starts: 7, Per: time.Second} }, 2 * time.Minute},
 		"a rate that is not hit": {func(q *core.QueueStatus) { q.Rate = core.Rate{Starts: 100, Per: time.Second} }, time.Minute},
@@ -292,7 +293,7 @@ func TestUnservedTasksAtTheHeadOfAGroupAreCountedApart(t *testing.T) {
 		enqueueBatch(c, 600, same(core.Task{Group: "g", GroupLimit: 2}))
 		c.Start(core.Options{Drain: -1}, actsAsLabelled)
 		time.Sleep(3 * time.Second)
-		if got := queuesOf(c, c.Client())["default"]; !slices.Equal(got.Unserved, []core.UnservedTasks{{Handler: "renamed", Tasks: 50}}) {
+		if got := queuesOf(c, c.Client())["default"]; !slices.Equal(got.Unserved, []admintype.UnservedTasks{{Handler: "renamed", Tasks: 50}}) {
 			t.Errorf("got %+v", got)
 		}
 	})

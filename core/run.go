@@ -7,18 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/step"
 )
-
-// A Trigger identifies one fire time of a job. Each trigger is claimed only once. [Trigger.String]
-// returns the same value for every attempt of a run. See also [Run.IdempotencyKey].
-type Trigger struct {
-	Job  string    `json:"job"`
-	Fire time.Time `json:"fire"` // in UTC; a whole millisecond for scheduled triggers, and never for manual triggers
-}
-
-// String returns the trigger in the format "job@2026-01-02T03:04:05Z".
-func (t Trigger) String() string { return step.Trigger(t).String() }
 
 // A Run describes a claimed trigger to its handler. It is a plain value, so a test can construct a
 // Run and call the handler directly.
@@ -29,7 +18,7 @@ type Run struct {
 	Attempt int       `json:"attempt"`          // attempt number, starting at 1
 	Token   uint64    `json:"token"`            // fencing token; increases with every claim of this job, so other systems can reject older tokens
 	Cause   Cause     `json:"cause"`
-	After   Trigger   `json:"after,omitzero"` // the upstream run that triggered this run (see [Job.OnSuccess])
+	After   Trigger   `json:"after,omitzero"` // the upstream run that triggered this run (see [jobtype.Job.OnSuccess])
 
 	// LastAttempt tells a handler that an error will not be retried, because no retry is left or the
 	// next one would miss the task's deadline. A snooze or an interruption can still cause another
@@ -51,9 +40,9 @@ type Run struct {
 	Payload Payload           `json:"payload,omitzero"`
 	Queue   string            `json:"queue,omitempty"`
 	Labels  map[string]string `json:"labels,omitempty"` // shared between runs; must not be modified
-	Timeout time.Duration     `json:"-"`                // [Job.Timeout], after which the context is cancelled; 0 means no limit
+	Timeout time.Duration     `json:"-"`                // [jobtype.Job.Timeout], after which the context is cancelled; 0 means no limit
 
-	// Params has a valid value for each of DeclaredParams, which is a copy of [Job.Params]. In a
+	// Params has a valid value for each of DeclaredParams, which is a copy of [jobtype.Job.Params]. In a
 	// [RunStatus], only a manual run has values, and DeclaredParams is nil.
 	Params         ParamValues `json:"params,omitzero"`
 	DeclaredParams []Param     `json:"-"`
@@ -69,7 +58,7 @@ type Run struct {
 }
 
 // IdempotencyKey returns a key with which another system can recognize repeated work. For a job, it is
-// the [Trigger.String] of the run. A task keeps the key of its first attempt, even after
+// the [jobtype.Trigger.String] of the run. A task keeps the key of its first attempt, even after
 // [Scheduler.RetryTask] or [Scheduler.RescheduleTask]. The key changes if the task's ID is enqueued
 // again and is not a duplicate, as with [Task.Debounce].
 //
@@ -103,23 +92,3 @@ func (r Run) Output() io.Writer {
 	}
 	return r.out
 }
-
-// Cause is the reason why a trigger was created.
-type Cause uint8
-
-// Trigger causes.
-const (
-	CauseSchedule Cause = iota // the fire time was due
-	CauseMisfire               // the fire time was missed, and the misfire policy ran it late
-	CauseManual                // requested with RunNow
-	CauseBackfill              // requested with Backfill
-)
-
-// String returns the cause's name.
-func (c Cause) String() string { return step.Cause(c).String() }
-
-// MarshalText returns the cause's name.
-func (c Cause) MarshalText() ([]byte, error) { return step.Cause(c).MarshalText() }
-
-// UnmarshalText parses the name of a cause.
-func (c *Cause) UnmarshalText(b []byte) error { return (*step.Cause)(c).UnmarshalText(b) }

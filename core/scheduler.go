@@ -1,20 +1,23 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/audit"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/pod"
+	"github.com/belfry-io/belfry/core/internal/report"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/shutdown"
@@ -26,32 +29,25 @@ import (
 //
 // A Scheduler does not need to be closed. The code that opened the store must close the store.
 type Scheduler struct {
-	store         Store
-	opts          Options
-	clock         *clock.Clock
-	client        *storeio.Client
-	notifier      *notifier
-	templates     *jobdef.Cache // definitions that RunWith has read
-	podClocks     fleet.ClockPoller
-	sets          jobSets
-	tokens        tokenCache
-	lastAudit     atomic.Int64 // time of the latest audit entry
-	archiveAudit  func(context.Context, []AuditEntry) error
-	archiveStatus atomic.Pointer[func() ArchiveStatus]
-	problems      atomic.Pointer[func() []string]
-	queues        taskQueues
-	enqueued      enqueueClock
-	roomUntil     atomic.Int64 // monotonic time; see lacksRoomForTombstones
-	debounced     debounceQueue
-	taskIDs       keyspace.TaskIDs
-	fewJobs       atomic.Bool // the last survey could read all jobs
-	peersChecked  atomic.Bool // checkPeers has found no unsupported pod
+	store     Store
+	opts      Options
+	clock     *clock.Clock
+	client    *storeio.Client
+	requests  *request.Client
+	audit     *audit.Log
+	notifier  *report.Notifier
+	internals internals
+	templates *jobdef.Cache // definitions that RunWith has read
+	sets      jobSets
+	queues    taskQueues
+	roomUntil atomic.Int64 // monotonic time; see lacksRoomForTombstones
+	debounced debounceQueue
+	taskIDs   keyspace.TaskIDs
 
 	mu       sync.Mutex
 	handlers map[string]Handler
 	ran      bool
-	locks    map[string]bool         // claim IDs of the locks that this pod holds or is acquiring
-	pod      atomic.Pointer[pod.Pod] // set while Run is in progress
+	locks    map[string]bool // claim IDs of the locks that this pod holds or is acquiring
 }
 
 // New returns a Scheduler that uses store. If opts is nil, the defaults apply. New starts no
@@ -69,16 +65,13 @@ func New(store Store, opts *Options) (*Scheduler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("new scheduler: %w", err)
 	}
-	clock := clock.New(o.Now)
-	return &Scheduler{
-		store:     store,
-		opts:      o,
-		clock:     clock,
-		client:    storeio.NewClient(store, clock, o.Standby),
-		notifier:  newNotifier(&o, clock),
-		templates: jobdef.NewCache(),
-		handlers:  map[string]Handler{},
-	}, nil
+	s := &Scheduler{store: store, opts: o, clock: clock.New(o.Now), templates: jobdef.NewCache(), handlers: map[string]Handler{}}
+	s.client = storeio.NewClient(store, s.clock, o.Standby)
+	s.notifier = report.NewNotifier(o.Name, cmp.Or(o.Logger, slog.Default()), o.OnEvent, o.LogEvents, s.clock)
+	s.requests = request.NewClient(s.client, s.notifier)
+	s.audit = s.requests.Audit()
+	s.internals.connect(s)
+	return s, nil
 }
 
 // Handle registers h as the handler with the given name. It panics if name is empty or already
@@ -100,6 +93,7 @@ func (s *Scheduler) Handle(name string, h Handler) {
 		h = m(withoutTypedNil(h))
 	}
 	s.handlers[name] = h
+	s.requests.WillRun.Store(true)
 }
 
 // Store returns the store that was passed to [New].
@@ -122,7 +116,7 @@ func (s *Scheduler) Started() bool {
 // Session returns the ID of the session under which the pod claims triggers and acquires locks. It
 // returns "" if the pod has no session.
 func (s *Scheduler) Session() string {
-	if pod := s.pod.Load(); pod != nil {
+	if pod := s.requests.Pod.Load(); pod != nil {
 		return pod.Status().SessionID()
 	}
 	return ""
@@ -132,7 +126,7 @@ func (s *Scheduler) Session() string {
 // [ErrRefused] in the last few seconds. If the store has no clock, a new pod must also have compared its
 // clock with those of the other pods, and published the result. Ready does not call the store.
 func (s *Scheduler) Ready() bool {
-	pod := s.pod.Load()
+	pod := s.requests.Pod.Load()
 	return pod != nil && pod.Status().Ready()
 }
 
@@ -141,12 +135,7 @@ func (s *Scheduler) Ready() bool {
 //
 // If the store is emptied or rolled back, the pod switches to a new epoch when it resumes work. A
 // change of epoch therefore means that jobs may be missing from the store.
-func (s *Scheduler) Epoch() string {
-	if pod := s.pod.Load(); pod != nil {
-		return pod.Status().Store.Epoch()
-	}
-	return ""
-}
+func (s *Scheduler) Epoch() string { return s.requests.Epoch() }
 
 // Run opens a session, then claims and runs triggers until ctx is done. If the session is lost, Run
 // opens a new session. If the store is unreachable, Run waits for the store. Run panics if it is
@@ -188,7 +177,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	s.mu.Unlock()
 
 	deadlines := shutdown.Watch(ctx, s.opts.Drain)
-	stopNotifier := s.notifier.start()
+	stopNotifier := s.notifier.Start()
 	defer func() {
 		stopNotifier(deadlines().ForListener())
 		deadlines().LimitClose(s.store)
@@ -206,9 +195,9 @@ func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 	for range ctxtime.Backoff(ctx, time.Second, time.Second) {
 		n, err := s.client.Initialize(ctx)
 		if err == nil {
-			err = s.checkPeers(ctx, func() {})
+			err = s.requests.CheckPeers(ctx, func() {})
 		}
-		_, olderPods := errors.AsType[olderPodsError](err)
+		_, olderPods := errors.AsType[request.OlderPodsError](err)
 		switch {
 		case err == nil:
 			return n, nil
@@ -217,13 +206,20 @@ func (s *Scheduler) waitForStore(ctx context.Context) (int, error) {
 		case olderPods, errors.Is(err, ErrClosed), errors.Is(err, ErrFormat):
 			return 0, err
 		}
-		s.notifier.emit(Event{Kind: EventStore, Err: err})
+		s.notifier.Emit(Event{Kind: EventStore, Err: err})
 	}
 	return 0, nil
 }
 
-// notify delivers an event, whether or not the pod is running.
-func (s *Scheduler) notify(event Event) {
-	s.notifier.emit(event)
-	s.notifier.flush()
+// Now returns the current time according to the backend's clock.
+//
+// If the backend has no clock, the result is the median of the pods' clocks. With an even number of
+// pods, the earlier of the two middle values is used. If there is neither a backend clock nor a
+// pod, the result is the local clock's time.
+func (s *Scheduler) Now(ctx context.Context) (time.Time, error) {
+	_, env, err := s.requests.Env(ctx)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("cannot read the backend's clock: %w", err)
+	}
+	return env.Now.Time(), nil
 }

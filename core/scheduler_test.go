@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -86,7 +87,7 @@ func TestLockIsHeldByOnePod(t *testing.T) {
 		if _, err := b.TryLock(ctx, "deploy"); !errors.Is(err, core.ErrLocked) {
 			t.Errorf("two pods hold the lock: %v", err)
 		}
-		if held, err := c.Client().Locks(ctx); err != nil || len(held) != 1 || held[0].Pod != "a" || held[0].Token != first.Token() {
+		if held, err := admin.New(c.Client()).Locks(ctx); err != nil || len(held) != 1 || held[0].Pod != "a" || held[0].Token != first.Token() {
 			t.Errorf("locks: %+v, %v", held, err)
 		}
 		a.Kill()

@@ -56,7 +56,7 @@ type SimRun struct {
 	Retired        bool // the job was re-created or rescheduled during this attempt
 }
 
-// SimDecode decodes the [Record.State] of a job.
+// SimDecode decodes the [storetype.Record.State] of a job.
 func SimDecode(b []byte) (SimState, error) {
 	state, err := step.DecodeState(b)
 	if err != nil {
@@ -83,7 +83,7 @@ func SimDecode(b []byte) (SimState, error) {
 			Nominal: r.Nominal.Time(),
 			Attempt: r.Attempt,
 			Moves:   r.Takeovers,
-			Cause:   Cause(r.Cause),
+			Cause:   r.Cause,
 			After:   r.Origin.Trigger().Job,
 			Claim:   r.Claim,
 			Owner:   r.Owner(),
@@ -98,14 +98,14 @@ func SimDecode(b []byte) (SimState, error) {
 	}
 	if state.HasOutbox() {
 		for _, e := range state.Chain.Outbox {
-			out.Outbox = append(out.Outbox, SimOutboxEntry{ID: int64(e.ID), Fire: e.Fire.Time(), Kind: OutcomeKind(e.Kind), AllPods: e.AllPods, Backfill: e.Backfill, To: e.To})
+			out.Outbox = append(out.Outbox, SimOutboxEntry{ID: int64(e.ID), Fire: e.Fire.Time(), Kind: e.Kind, AllPods: e.AllPods, Backfill: e.Backfill, To: e.To})
 		}
 	}
 	for _, o := range state.Rollouts {
 		out.Waiting = slices.AppendSeq(out.Waiting, maps.Values(o.Pods))
 	}
 	for i := range state.Recent {
-		out.Recent = append(out.Recent, publicOutcome(step.SummaryOutcome(&jobdef.Spec{}, &state.Recent[i])))
+		out.Recent = append(out.Recent, step.SummaryOutcome(&jobdef.Spec{}, &state.Recent[i]))
 	}
 	return out, nil
 }
@@ -122,7 +122,7 @@ func SimJob(rec *Record) (Job, uint64, error) {
 // SimDayOff reports whether the date of t, in t's location, is one of the job's excluded dates. It
 // ignores the time zones of the job's schedule, of which a union can have several.
 func SimDayOff(j *Job, t time.Time) bool {
-	inUTC := schedule.Every(time.Second).Excluding(j.Schedule.inner.Exclusions())
+	inUTC := schedule.Every(time.Second).Excluding(j.internal().FireSchedule().Exclusions())
 	_, off := inUTC.ExcludedUntil(DayOf(t.Date()).In(time.UTC))
 	return off
 }

@@ -18,6 +18,8 @@ const (
 	spaceWarningInterval = 10 * time.Minute // how often a pod repeats its warning
 )
 
+const mebibyte = 1 << 20
+
 // spaceDuty warns while the store is close to full.
 func (h *podHost) spaceDuty() duty.Duty {
 	return duty.Duty{On: duty.EveryPod, Interval: spacePoll, AtStart: true, Run: h.checkSpace}
@@ -26,12 +28,12 @@ func (h *podHost) spaceDuty() duty.Duty {
 func (h *podHost) checkSpace(ctx context.Context) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, h.scheduler.opts.SessionTTL)
 	defer cancel()
-	space, err := h.scheduler.Space(ctx)
+	space, err := h.scheduler.requests.Space(ctx)
 	if err != nil || !space.Low { // other calls report an unreachable store
 		return duty.AfterInterval
 	}
 	usage := fmt.Errorf("the store uses %.0f MiB of %.0f MiB", float64(space.Used)/mebibyte, float64(space.Limit)/mebibyte)
-	h.notifier.emit(Event{Kind: EventSpace, Time: h.scheduler.clock.StoreTime().Time(), Err: usage})
+	h.notifier.Emit(Event{Kind: EventSpace, Time: h.scheduler.clock.StoreTime().Time(), Err: usage})
 	return spaceWarningInterval
 }
 
@@ -83,7 +85,7 @@ func (s *Scheduler) removeExpired(ctx context.Context, keys []string) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	server, env, err := s.clientEnv(ctx)
+	server, env, err := s.requests.Env(ctx)
 	if err != nil {
 		return err
 	}

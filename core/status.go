@@ -1,11 +1,12 @@
 package core
 
 import (
-	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // LabelSuccessWithin is the label whose value is a duration, such as 25h, within which a job must
@@ -24,48 +25,48 @@ type JobStatus struct {
 	// be deleted or replaced as usual, and other pods may be able to run it.
 	Problem string `json:"problem,omitempty"`
 
-	Version  uint64      `json:"version"`           // version of the job's record in the store
-	Next     time.Time   `json:"next,omitzero"`     // next fire time; zero if there is none, and during a run of an [AfterCompletion] schedule
-	Paused   *Paused     `json:"paused,omitempty"`  // nil if the job is not paused
-	Finished bool        `json:"finished,omitzero"` // the same as [JobStatus.ScheduleEnded]; for the end of the work, use [JobStatus.Done]
-	Pending  []RunStatus `json:"pending,omitempty"` // active runs: running, queued or waiting for a retry
-	Fills    []Fill      `json:"fills,omitempty"`   // backfills in progress, oldest first
-	Recent   []Outcome   `json:"recent,omitempty"`  // latest outcomes, newest first, limited by Job.Keep
-	Counts   Counts      `json:"counts"`
+	Version  uint64         `json:"version"`           // version of the job's record in the store
+	Next     time.Time      `json:"next,omitzero"`     // next fire time; zero if there is none, and during a run of an [AfterCompletion] schedule
+	Paused   *Paused        `json:"paused,omitempty"`  // nil if the job is not paused
+	Finished bool           `json:"finished,omitzero"` // the same as [JobStatus.ScheduleEnded]; for the end of the work, use [JobStatus.Done]
+	Pending  []RunStatus    `json:"pending,omitempty"` // active runs: running, queued or waiting for a retry
+	Fills    []jobtype.Fill `json:"fills,omitempty"`   // backfills in progress, oldest first
+	Recent   []Outcome      `json:"recent,omitempty"`  // latest outcomes, newest first, limited by Job.Keep
+	Counts   Counts         `json:"counts"`
 
 	// Behind counts the fire times that are overdue because the job has an active run. When that
-	// run ends, [Job.Overlap] determines whether the overdue fire times are run or skipped. The
+	// run ends, [jobtype.Job.Overlap] determines whether the overdue fire times are run or skipped. The
 	// Counts field does not include these fire times. For a cron schedule, Behind is capped at
 	// 10,080.
-	Behind int     `json:"behind,omitempty"`
-	Source *Source `json:"source,omitempty"` // the file from which [Scheduler.PutAll] loaded the job, if any
+	Behind int             `json:"behind,omitempty"`
+	Source *jobtype.Source `json:"source,omitempty"` // the file from which [Scheduler.PutAll] loaded the job, if any
 
 	// AwaitsMigration is true if the job starts no runs until a migration or a restore has
 	// processed it.
 	AwaitsMigration bool `json:"awaits_migration,omitzero"`
 
-	Acts []Act `json:"acts,omitempty"` // the latest eight audit entries, newest first
+	Acts []jobtype.Act `json:"acts,omitempty"` // the latest eight audit entries, newest first
 
 	// Downstream describes the triggers that this job has yet to deliver to its downstream jobs. A
 	// trigger counts as delivered once the downstream job has queued it. The field is nil if all
 	// triggers have been delivered.
-	Downstream *DownstreamBacklog `json:"downstream,omitempty"`
+	Downstream *jobtype.DownstreamBacklog `json:"downstream,omitempty"`
 
-	// Join shows which of the jobs in [Job.Requires] have succeeded for this job's next run.
+	// Join shows which of the jobs in [jobtype.Job.Requires] have succeeded for this job's next run.
 	// It is nil if the job requires no upstream jobs.
-	Join *JoinStatus `json:"join,omitempty"`
+	Join *jobtype.JoinStatus `json:"join,omitempty"`
 
 	// PodFailure describes the job's latest failure while the job is failing. It is available even
 	// if the failed run is too old to appear in the Recent field.
 	//
-	// For a job with [Job.EveryPod], PodFailure is set while the job is failing on at least one
+	// For a job with [jobtype.Job.EveryPod], PodFailure is set while the job is failing on at least one
 	// pod. For any other job, it is set only if the job's history is too short to show the failure
-	// (see [Job.Keep]).
-	PodFailure *PodFailure `json:"pod_failure,omitempty"`
+	// (see [jobtype.Job.Keep]).
+	PodFailure *jobtype.PodFailure `json:"pod_failure,omitempty"`
 
-	// FailureStreak counts the failures of the job's [RegularWork], however few outcomes the job keeps.
+	// FailureStreak counts the failures of the job's [jobtype.RegularWork], however few outcomes the job keeps.
 	// A success for the same or a later time ends the streak. It is nil if there are no such failures.
-	FailureStreak *FailureStreak `json:"failure_streak,omitempty"`
+	FailureStreak *jobtype.FailureStreak `json:"failure_streak,omitempty"`
 
 	// IrregularFailures lists the failed backfills of past times and the failed runs with custom parameter
 	// values, newest first. An entry stays until a run for the same time or with the same values succeeds,
@@ -74,16 +75,16 @@ type JobStatus struct {
 	// includes older failures, and only a dismissal removes it.
 	IrregularFailures []Outcome `json:"irregular_failures,omitempty"`
 
-	// LastSuccess is the time at which the job's [RegularWork] last succeeded, or zero if it never has.
+	// LastSuccess is the time at which the job's [jobtype.RegularWork] last succeeded, or zero if it never has.
 	// It is available even if that success is too old to appear in the Recent field. For a job with
-	// [Job.EveryPod], a success counts only if the job succeeded on all of its pods.
+	// [jobtype.Job.EveryPod], a success counts only if the job succeeded on all of its pods.
 	//
 	// LastSuccess is not recorded for a job that both keeps no history and fires more often than
 	// once a minute.
 	LastSuccess time.Time `json:"last_success,omitzero"`
 
 	// SuccessTimer is the time from which [LabelSuccessWithin] counts: the latest of the job's last
-	// success, its creation, the end of its last pause and [Job.NotBefore]. It is zero for a job that
+	// success, its creation, the end of its last pause and [jobtype.Job.NotBefore]. It is zero for a job that
 	// is paused or lacks the label.
 	SuccessTimer time.Time `json:"-"`
 
@@ -115,137 +116,32 @@ func (s *JobStatus) Done() bool {
 	return noFireTimes && len(s.Pending) == 0 && len(s.Fills) == 0
 }
 
-// statusJSON holds the fields that a JobStatus adds to its Job. Without it, the JSON methods of
-// the embedded Job would hide them.
-type statusJSON struct {
-	Problem     string             `json:"problem,omitempty"`
-	Version     uint64             `json:"version"`
-	Next        time.Time          `json:"next,omitzero"`
-	Paused      *Paused            `json:"paused,omitempty"`
-	Finished    bool               `json:"finished,omitzero"`
-	Pending     []RunStatus        `json:"pending,omitempty"`
-	Fills       []Fill             `json:"fills,omitempty"`
-	Recent      []Outcome          `json:"recent,omitempty"`
-	Counts      Counts             `json:"counts"`
-	Behind      int                `json:"behind,omitempty"`
-	Source      *Source            `json:"source,omitempty"`
-	Acts        []Act              `json:"acts,omitempty"`
-	Deleted     bool               `json:"deleted,omitzero"`
-	Downstream  *DownstreamBacklog `json:"downstream,omitempty"`
-	PodFailure  *PodFailure        `json:"pod_failure,omitempty"`
-	Progress    Progress           `json:"progress,omitzero"`
-	LastSuccess time.Time          `json:"last_success,omitzero"`
+// statusFields has the fields of a JobStatus.
+type statusFields JobStatus
 
-	AwaitsMigration bool           `json:"awaits_migration,omitzero"`
-	FailureStreak   *FailureStreak `json:"failure_streak,omitempty"`
-	Join            *JoinStatus    `json:"join,omitempty"`
-	Checkpoint      Payload        `json:"checkpoint,omitzero"`
+// A flatStatus is encoded field by field. Its own Job hides the one in statusFields, and its last fields
+// hide the JSON methods of that Job, which would omit the status.
+type flatStatus struct {
+	jobtype.Job
+	statusFields
 
-	IrregularFailures []Outcome `json:"irregular_failures,omitempty"`
+	MarshalJSON, UnmarshalJSON struct{} `json:"-"`
 }
 
 // MarshalJSON encodes the job's fields and the status fields in a single JSON object.
 func (s JobStatus) MarshalJSON() ([]byte, error) {
-	return json.Marshal(struct {
-		jobdef.JobJSON
-		statusJSON
-	}{s.internal().ToJSON(), statusJSON{
-		s.Problem, s.Version, s.Next, s.Paused, s.Finished, s.Pending, s.Fills, s.Recent, s.Counts, s.Behind, s.Source, s.Acts,
-		s.Deleted, s.Downstream, s.PodFailure, s.Progress, s.LastSuccess, s.AwaitsMigration, s.FailureStreak, s.Join, s.Checkpoint,
-		s.IrregularFailures,
-	}})
+	return jsonv2.Marshal(&flatStatus{Job: s.internal().ForJSON(), statusFields: statusFields(s)}, format.DurationsAsText)
 }
 
 // UnmarshalJSON decodes the format written by MarshalJSON.
 func (s *JobStatus) UnmarshalJSON(b []byte) error {
-	var v statusJSON
-	if err := json.Unmarshal(b, &v); err != nil {
+	var flat flatStatus
+	if err := jsonv2.Unmarshal(b, &flat, format.DurationsAsText); err != nil {
 		return err
 	}
-	*s = JobStatus{
-		Problem:         v.Problem,
-		Version:         v.Version,
-		Next:            v.Next,
-		Paused:          v.Paused,
-		Finished:        v.Finished,
-		Pending:         v.Pending,
-		Fills:           v.Fills,
-		Recent:          v.Recent,
-		Counts:          v.Counts,
-		Behind:          v.Behind,
-		Source:          v.Source,
-		Acts:            v.Acts,
-		Deleted:         v.Deleted,
-		Downstream:      v.Downstream,
-		PodFailure:      v.PodFailure,
-		Progress:        v.Progress,
-		LastSuccess:     v.LastSuccess,
-		AwaitsMigration: v.AwaitsMigration,
-		FailureStreak:   v.FailureStreak,
-		Join:            v.Join,
-		Checkpoint:      v.Checkpoint,
-
-		IrregularFailures: v.IrregularFailures,
-	}
-	return s.Job.UnmarshalJSON(b)
-}
-
-// A Source identifies the file that a job was loaded from (see [PutOptions.Source]). Storing the
-// job again without a source, as [Scheduler.Put] does, clears the job's Source. Editing the job
-// with [Scheduler.Edit] keeps the Source.
-type Source struct {
-	Name string    `json:"name"`
-	Left time.Time `json:"left,omitzero"` // when the job was found to be missing from the file; the job keeps running
-
-	// Origin records where belfry job import last read the file. Its format is not stable.
-	Origin string `json:"origin,omitempty"`
-}
-
-// A DownstreamBacklog describes the triggers that a job has yet to deliver to its downstream jobs.
-// A trigger counts as delivered once the downstream job has queued it. The usual cause of a backlog
-// is that a downstream job's queue is full.
-type DownstreamBacklog struct {
-	Runs     map[string]int `json:"runs"`              // number of waiting runs, by downstream job ID
-	Since    time.Time      `json:"since"`             // when the oldest waiting run was triggered
-	Blocking bool           `json:"blocking,omitzero"` // the upstream job starts no runs until the backlog shrinks
-}
-
-// A PodFailure records that a job has failed on at least one of its pods (see [Job.EveryPod]). The
-// failure is cleared when a later trigger of the job finishes on all pods without failing.
-type PodFailure struct {
-	Latest Outcome   `json:"latest"` // the latest failed run, without its output
-	Since  time.Time `json:"since"`  // the fire time of the first failed trigger
-	Times  int       `json:"times"`  // consecutive triggers that failed on some pod
-}
-
-// A FailureStreak describes the runs of a job's [RegularWork] that have failed, timed out or been lost
-// since its last success. For a job with [Job.EveryPod], it counts the triggers that failed on some pod.
-type FailureStreak struct {
-	Times int       `json:"times"`
-	Since time.Time `json:"since,omitzero"` // the fire time of the first failure
-
-	// AtLeast is true if the streak may be longer and may have begun before Since. This happens if
-	// the job's state was stored without a streak, and the first failure has left the history.
-	AtLeast bool `json:"at_least,omitzero"`
-}
-
-// A Fill describes the remaining fire times of a backfill that is in progress.
-type Fill struct {
-	Next  time.Time `json:"next"`  // next fire time to backfill
-	To    time.Time `json:"to"`    // end of the range, exclusive
-	Count int       `json:"count"` // number of fire times that have no trigger yet
-
-	// FullJoin is set while the backfill waits, because that job downstream has no room for more
-	// successes. WaitsFor is then the job in its [Job.Requires] that has to catch up.
-	FullJoin string `json:"full_join,omitempty"`
-	WaitsFor string `json:"waits_for,omitempty"`
-}
-
-// A Paused value records why a job is paused, when the pause began and when it ends.
-type Paused struct {
-	Reason string    `json:"reason,omitempty"`
-	Since  time.Time `json:"since"`
-	Until  time.Time `json:"until,omitzero"` // end of the pause; zero means until Resume is called
+	*s = JobStatus(flat.statusFields)
+	s.Job = Job(flat.Job)
+	return nil
 }
 
 // RunStatus describes an active run.
@@ -257,12 +153,12 @@ type RunStatus struct {
 	Cancel string    `json:"cancel,omitzero"` // reason for a requested cancellation
 
 	// Work is what the run would count as if it ended now.
-	Work Work `json:"work,omitzero"`
+	Work jobtype.Work `json:"work,omitzero"`
 
 	// Suspect is true if three pods have died while they ran the run. It then starts apart from other suspects.
 	Suspect bool `json:"suspect,omitzero"`
 
-	Attempts []Attempt `json:"attempts,omitempty"` // up to ten most recent earlier attempts, oldest first
+	Attempts []jobtype.Attempt `json:"attempts,omitempty"` // up to ten most recent earlier attempts, oldest first
 }
 
 // RunState is the state of an active run.

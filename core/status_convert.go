@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
 
@@ -21,7 +22,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	status.Defined = clock.Micros(spec.Rev).Time()
 	if spec.Source != "" {
 		name, origin := jobsource.Split(spec.Source)
-		status.Source = &Source{Name: name, Left: spec.RemovedAt.Time(), Origin: origin}
+		status.Source = &jobtype.Source{Name: name, Left: spec.RemovedAt.Time(), Origin: origin}
 	}
 	if spec.Problem != nil {
 		status.Problem = spec.Problem.Error()
@@ -33,7 +34,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	case step.ModeEnabled:
 		status.Next = nextFireOf(spec, state)
 		status.Finished = state.Finished(spec) && spec.Problem == nil
-		if len(state.Runs) > 0 && spec.Overlap != jobdef.OverlapAllow && state.Cursor != 0 {
+		if len(state.Runs) > 0 && spec.Overlap != OverlapAllow && state.Cursor != 0 {
 			_, status.Behind = spec.CountDue(state.Cursor, now, maxBehind)
 		}
 	case step.ModeDeleted:
@@ -44,7 +45,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 		status.Pending = append(status.Pending, runStatus(spec, state, &state.Runs[i], now))
 	}
 	if state.QueuedInGroup(spec, now) {
-		run := step.Run{Fire: state.Cursor, Attempt: 1, Cause: step.CauseSchedule, Due: state.Cursor}
+		run := step.Run{Fire: state.Cursor, Attempt: 1, Cause: CauseSchedule, Due: state.Cursor}
 		status.Pending = append(status.Pending, runStatus(spec, state, &run, now))
 		status.Counts.Fires++
 		status.Counts.Pending++
@@ -60,25 +61,25 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 		}
 	}
 
-	status.Checkpoint = Payload{state.Checkpoint.Payload()}
+	status.Checkpoint = state.Checkpoint.Payload()
 	for i := range status.Pending {
 		status.Pending[i].Checkpoint = status.Checkpoint
 	}
 	status.FailureStreak = failureStreakOf(spec, state)
 	status.PodFailure = podFailureOf(spec, state, status.FailureStreak)
 	status.IrregularFailures = irregularFailuresOf(spec, state)
-	status.Progress = publicProgress(step.ProgressOf(spec, state, now))
+	status.Progress = step.ProgressOf(spec, state, now)
 	status.LastSuccess = state.LastSuccess().Time()
 	status.SuccessTimer = state.SuccessTimer(spec).Time()
 	status.AwaitsMigration = state.Transit.Waits() || state.Transit.Holds(now)
-	status.Fills = backfillsOf(spec, state)
+	status.Fills = step.BackfillsOf(spec, state)
 	status.Downstream = backlogOf(spec, state)
 	status.Join = joinStatusOf(spec, state.Join)
 	for _, h := range slices.Backward(state.Audit) {
-		status.Acts = append(status.Acts, Act{Time: h.At.Time(), By: h.Actor, Did: h.Action, Fire: h.Fire.Time()})
+		status.Acts = append(status.Acts, jobtype.Act{Time: h.At.Time(), By: h.Actor, Did: h.Action, Fire: h.Fire.Time()})
 	}
 	for i := range slices.Backward(state.Recent) {
-		status.Recent = append(status.Recent, publicOutcome(step.SummaryOutcome(spec, &state.Recent[i])))
+		status.Recent = append(status.Recent, step.SummaryOutcome(spec, &state.Recent[i]))
 	}
 	return status
 }
@@ -91,35 +92,22 @@ func nextFireOf(spec *jobdef.Spec, state *step.State) time.Time {
 	return state.Cursor.Time()
 }
 
-func backfillsOf(spec *jobdef.Spec, state *step.State) []Fill {
-	var backfills []Fill
-	for _, f := range state.Backfills {
-		fill := Fill{Next: f.Next.Time(), To: f.To.Time(), Count: f.Spec(spec).CountFires(f.Next, f.To)}
-		if state.JoinCheck.Blocks(f) {
-			fill.FullJoin = state.JoinCheck.Full
-			fill.WaitsFor = state.JoinCheck.Missing
-		}
-		backfills = append(backfills, fill)
-	}
-	return backfills
-}
-
 func runStatus(spec *jobdef.Spec, state *step.State, r *step.Run, now clock.Micros) RunStatus {
 	rs := RunStatus{
-		Cancel: r.Cancel, Suspect: r.Suspect(), Attempts: convertAll(step.AttemptsOf(r, step.NoPod), publicAttempt),
+		Cancel: r.Cancel, Suspect: r.Suspect(), Attempts: step.AttemptsOf(r, step.NoPod),
 		Job: spec.ID, Fire: r.Fire.Time(),
 		Nominal: r.Nominal.Time(),
 		Attempt: r.Attempt,
 		Token:   r.Token,
-		Cause:   Cause(r.Cause),
+		Cause:   r.Cause,
 		Handler: spec.HandlerName(),
 		Queue:   spec.QueueName(),
 		Session: r.Owner(),
 		Claimed: r.At.Time(),
-		After:   Trigger(r.Origin.Trigger()),
-		Params:  ParamValues{r.Params},
+		After:   r.Origin.Trigger(),
+		Params:  r.Params,
 	}
-	rs.Work = Work(state.WorkOf(spec, r))
+	rs.Work = state.WorkOf(spec, r)
 	due := r.DueAt(spec)
 	switch {
 	case r.Fresh():
@@ -138,11 +126,11 @@ func runStatus(spec *jobdef.Spec, state *step.State, r *step.Run, now clock.Micr
 }
 
 // backlogOf summarises the outbox for a JobStatus. It returns nil if the outbox is empty.
-func backlogOf(spec *jobdef.Spec, state *step.State) *DownstreamBacklog {
+func backlogOf(spec *jobdef.Spec, state *step.State) *jobtype.DownstreamBacklog {
 	if !state.HasOutbox() {
 		return nil
 	}
-	return &DownstreamBacklog{
+	return &jobtype.DownstreamBacklog{
 		Runs:     state.UndeliveredRuns(spec),
 		Since:    state.Chain.Outbox[0].ID.Time(),
 		Blocking: state.OutboxFull(spec),
@@ -163,20 +151,20 @@ func countsOf(c step.Counts, pending int) Counts {
 	}
 }
 
-func failureStreakOf(spec *jobdef.Spec, state *step.State) *FailureStreak {
+func failureStreakOf(spec *jobdef.Spec, state *step.State) *jobtype.FailureStreak {
 	streak := state.FailureStreak(spec)
 	if streak.Count == 0 {
 		return nil
 	}
-	return &FailureStreak{Times: int(streak.Count), Since: streak.Since.Time(), AtLeast: streak.AtLeast}
+	return &jobtype.FailureStreak{Times: int(streak.Count), Since: streak.Since.Time(), AtLeast: streak.AtLeast}
 }
 
-func podFailureOf(spec *jobdef.Spec, state *step.State, streak *FailureStreak) *PodFailure {
+func podFailureOf(spec *jobdef.Spec, state *step.State, streak *jobtype.FailureStreak) *jobtype.PodFailure {
 	f := state.CurrentFailure(spec)
 	if f == nil {
 		return nil
 	}
-	failure := &PodFailure{Latest: latestRunOf(spec, &f.LatestFailure), Since: f.Since.Time(), Times: f.Triggers}
+	failure := &jobtype.PodFailure{Latest: latestRunOf(spec, &f.LatestFailure), Since: f.Since.Time(), Times: f.Triggers}
 	if streak != nil && streak.Times > failure.Times { // an edit has shortened the history during the streak
 		failure.Times = streak.Times
 		failure.Since = cmp.Or(streak.Since, failure.Since)
@@ -195,10 +183,10 @@ func irregularFailuresOf(spec *jobdef.Spec, state *step.State) (failures []Outco
 			details = &f.LatestFailure
 		}
 		o := latestRunOf(spec, details)
-		o.Work = Work(request.Work())
+		o.Work = request.Work()
 		o.Count = request.Merged + 1
 		o.Cause = CauseManual
-		if o.Work == PastWork {
+		if o.Work == jobtype.PastWork {
 			o.Cause = CauseBackfill
 			o.Nominal = request.For.Time()
 		}
@@ -210,5 +198,5 @@ func irregularFailuresOf(spec *jobdef.Spec, state *step.State) (failures []Outco
 func latestRunOf(spec *jobdef.Spec, f *step.LatestFailure) Outcome {
 	latest := step.SummaryOutcome(spec, &step.RecentOutcome{Fire: f.Fire, Kind: f.Kind, Attempt: f.Attempt, Session: f.Session, End: f.End})
 	latest.Error = f.Error
-	return publicOutcome(latest)
+	return latest
 }

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Job returns a job's definition and current status. It returns [ErrNotFound] if the job does not
@@ -34,20 +37,20 @@ func (s *Scheduler) Inspect(ctx context.Context, id string) (JobStatus, error) {
 	state, spec := step.DecodeRecord(&recs[0])
 	gone := state.Mode == step.ModeDeleted && len(state.Runs)+len(state.Recent) == 0
 
-	access := accessOf(ctx)
-	outOfScope := spec != nil && !gone && !access.allowsJob(RoleViewer, &spec.Job)
-	if !access.admitsID(RoleViewer, id) || outOfScope {
-		return fail(forbidden(ctx, RoleViewer, "this job"))
+	access := authz.Of(ctx)
+	outOfScope := spec != nil && !gone && !access.AllowsJob(admintype.RoleViewer, &spec.Job)
+	if !access.AdmitsID(admintype.RoleViewer, id) || outOfScope {
+		return fail(authz.Forbidden(ctx, admintype.RoleViewer, "this job"))
 	}
 	if spec == nil {
-		return fail(s.missingJob(ctx, &recs[0]))
+		return fail(s.requests.MissingJob(ctx, &recs[0]))
 	}
 	if gone {
 		return fail(ErrNotFound)
 	}
 
 	status := statusOf(recs[0].Version, spec, &state, s.clock.Now().Store)
-	names, err := s.podNames(ctx)
+	names, err := s.requests.PodNames(ctx)
 	if err != nil {
 		return fail(err)
 	}
@@ -68,24 +71,24 @@ func (s *JobStatus) setPodNames(names map[string]string) {
 		nameAttempts(s.Pending[i].Attempts, names)
 	}
 	if s.PodFailure != nil {
-		s.PodFailure.Latest.setPodNames(names)
+		nameOutcome(&s.PodFailure.Latest, names)
 	}
 	for i := range s.IrregularFailures {
-		s.IrregularFailures[i].setPodNames(names)
+		nameOutcome(&s.IrregularFailures[i], names)
 	}
 	for i := range s.Recent {
-		s.Recent[i].setPodNames(names)
+		nameOutcome(&s.Recent[i], names)
 	}
 }
 
-func (o *Outcome) setPodNames(names map[string]string) {
+func nameOutcome(o *Outcome, names map[string]string) {
 	o.Pod = cmp.Or(o.Pod, names[o.Session])
 	list := o.Attempts.All()
 	nameAttempts(list, names)
-	o.Attempts = attemptList(list)
+	o.Attempts = jobtype.AttemptsOf(list)
 }
 
-func nameAttempts(list []Attempt, names map[string]string) {
+func nameAttempts(list []jobtype.Attempt, names map[string]string) {
 	for i := range list {
 		list[i].Pod = cmp.Or(list[i].Pod, names[list[i].Session])
 	}
@@ -106,26 +109,13 @@ func (s *Scheduler) addDetails(ctx context.Context, status *JobStatus, state *st
 			continue // keep the abbreviated outcome
 		}
 		for j := range status.Recent {
-			if r := &status.Recent[j]; r.Fire.Equal(o.Fire) && r.Kind == OutcomeKind(o.Kind) && r.Attempt == o.Attempt {
+			if r := &status.Recent[j]; r.Fire.Equal(o.Fire) && r.Kind == o.Kind && r.Attempt == o.Attempt {
 				// The end of a skipped range may have been undone.
 				o.Count = r.Count
 				o.Through = r.Through
-				*r = publicOutcome(o)
+				*r = o.Outcome
 			}
 		}
 	}
 	return nil
-}
-
-// podNames returns a map from session ID to pod name.
-func (s *Scheduler) podNames(ctx context.Context) (map[string]string, error) {
-	all, err := s.store.Sessions(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("read sessions: %w", err)
-	}
-	names := make(map[string]string, len(all))
-	for i := range all {
-		names[all[i].ID] = all[i].Pod
-	}
-	return names, nil
 }

@@ -31,7 +31,7 @@ import "context"
 //
 // Get, Due, List, Log and Sessions may return stale data. However, a read must reflect every commit
 // that is more than one second old. A read must also reflect every commit that this client has
-// already observed. [Task.Ordered] and [Job.EveryPod] rely on one more property: once a read has shown
+// already observed. [Task.Ordered] and [jobtype.Job.EveryPod] rely on one more property: once a read has shown
 // a commit, later reads reflect all commits and session changes that were acknowledged before that commit
 // was sent. A store has it if it reads from a primary, or from a replica that applies commits in order.
 //
@@ -74,7 +74,7 @@ type Store interface {
 	List(ctx context.Context, q ListQuery) ([]Record, error)
 
 	// Log returns the history of the record named by q.Key, starting with the newest entry. If
-	// q.Key is empty, Log reads the incident log instead (see [Entry.Incident]).
+	// q.Key is empty, Log reads the incident log instead (see [storetype.Entry.Incident]).
 	Log(ctx context.Context, q LogQuery) ([]Entry, error)
 
 	// Watch calls fn for each change made by an Op whose Announce field is true. All calls to fn

@@ -30,7 +30,7 @@ type Locker interface {
 	RenewSession(ctx context.Context, s Session) (Session, error)
 
 	// EndSession ends the session with the given ID, provided that the heartbeat argument matches
-	// the session's latest heartbeat number ([Session.Beat]). EndSession returns nil if the session
+	// the session's latest heartbeat number ([storetype.Session.Beat]). EndSession returns nil if the session
 	// has already ended. EndSession returns [ErrConflict] if the session has sent a newer
 	// heartbeat. If the ID is unknown to the store, EndSession creates a session with that ID and
 	// marks it as ended.

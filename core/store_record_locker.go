@@ -12,7 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
-	"github.com/belfry-io/belfry/internal/base/readonly"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // SessionPrefix is the key prefix of the records in which a [RecordLocker] stores sessions. These
@@ -286,7 +286,7 @@ type endedSession struct {
 // deleteExpired deletes the records of expired sessions. It ignores errors, because the next call
 // to Sessions tries again.
 func (l *RecordLocker) deleteExpired(ctx context.Context, old []Op) {
-	if len(old) == 0 || readonly.Is(ctx) {
+	if len(old) == 0 || storetype.IsReadOnly(ctx) {
 		return
 	}
 	_, _ = l.Records.Apply(ctx, old[:min(len(old), MaxBatch)])

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/storetype"
 )
@@ -37,6 +38,15 @@ type Change = storetype.Change
 
 // A Session is a lease that shows that a pod is alive. See [storetype.Session].
 type Session = storetype.Session
+
+// A SpaceReporter is a Store that can report how full it is. See [storetype.SpaceReporter].
+type SpaceReporter = storetype.SpaceReporter
+
+// Space describes how full a store is. See [storetype.Space].
+type Space = storetype.Space
+
+// MigrateOptions configures the function Migrate of package transfer. See [admintype.MigrateOptions].
+type MigrateOptions = admintype.MigrateOptions
 
 // Limits of the Store contract.
 const (

@@ -70,7 +70,7 @@ type SyncResult struct {
 //   - Sync is called before Run, and all pods that declared the set have stopped.
 //   - The Scheduler whose declaration is in effect passes the older declaration to Sync.
 //
-// This order alone decides which definition applies, so Sync ignores [Job.Revision].
+// This order alone decides which definition applies, so Sync ignores [jobtype.Job.Revision].
 //
 // While Run is in progress, the pod finishes an interrupted Sync in the background. The pod also
 // applies its declaration again if the store is emptied or rolled back.

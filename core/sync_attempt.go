@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/internal/base/jobsource"
-	"github.com/belfry-io/belfry/internal/base/prunetext"
 )
 
 // errOvertaken means that the generation of a set's record changed during an attempt.
@@ -37,7 +37,7 @@ type syncAttempt struct {
 }
 
 func (a *syncAttempt) run(ctx context.Context) error {
-	_, env, err := a.scheduler.clientEnv(ctx)
+	_, env, err := a.scheduler.requests.Env(ctx)
 	if err != nil {
 		return err
 	}
@@ -149,17 +149,17 @@ func (a *syncAttempt) unchanged(ctx context.Context) ([]PutResult, error) {
 	results := make([]PutResult, 0, len(a.declaration.jobs))
 	for len(results) < len(a.declaration.jobs) {
 		page := pageOf(a.declaration.jobs[len(results):])
-		requests := make([]*request, len(page))
+		requests := make([]*request.Request, len(page))
 		for i := range page {
 			requests[i] = o.request(&page[i])
 		}
-		if err := a.scheduler.requestAll(ctx, requests, true); err != nil {
+		if err := a.scheduler.requests.DoAll(ctx, requests, true); err != nil {
 			return nil, err
 		}
 		a.progressed()
 		for i, req := range requests {
-			r := req.result(&page[i])
-			if r.Kind != PutSame || !jobsource.Matches(r.OldSource, a.name) || req.spec.RemovedAt != 0 {
+			r := putResultOf(req, &page[i])
+			if r.Kind != PutSame || !jobsource.Matches(r.OldSource, a.name) || req.Spec.RemovedAt != 0 {
 				return nil, nil
 			}
 			results = append(results, r)
@@ -255,7 +255,7 @@ func (a *syncAttempt) warnOfLostPauses(ctx context.Context, ids []string) {
 	if len(ids) == 0 || a.declaration.opts.KeepRemoved {
 		return
 	}
-	const message = prunetext.LostPauses // sloglint does not recognize another package's constant
+	const message = "deleting paused jobs that are no longer declared"
 	cmp.Or(a.scheduler.opts.Logger, slog.Default()).WarnContext(ctx, message,
 		slog.String("set", a.name), slog.Int("jobs", len(ids)), slog.Any("ids", loggedIDs(ids)))
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -69,8 +70,8 @@ func (set *jobSet) declare(d *declaration) {
 // necessary. The result is zero if a background check finds nothing to do.
 func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 	d := set.declared.Load()
-	if ActorOf(parent) == "" {
-		parent = WithActor(parent, "pod "+set.scheduler.opts.Name)
+	if authz.ActorOf(parent) == "" {
+		parent = authz.WithActor(parent, "pod "+set.scheduler.opts.Name)
 	}
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
@@ -78,7 +79,7 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 	defer idle.Stop()
 
 	a := syncAttempt{jobSet: set, declaration: d, progressed: func() { idle.Reset(d.opts.Timeout) }}
-	err := set.scheduler.checkPeers(ctx, a.progressed) // a pod that Run will refuse must change no job
+	err := set.scheduler.requests.CheckPeers(ctx, a.progressed) // a pod that Run will refuse must change no job
 	if err == nil {
 		err = a.run(ctx)
 	}
@@ -155,7 +156,7 @@ func (set *jobSet) mayRollBack(ctx context.Context, record *records.Sync, rank c
 	// A running pod always waits, because the pod with the newer declaration may only be
 	// restarting. Without Announced, that pod may be between its calls of Sync and Run.
 	hadTimeToStart := record.Announced || now.Store-record.At >= clock.FromDuration(records.SyncRollbackDelay)
-	if alone && set.scheduler.pod.Load() == nil && hadTimeToStart {
+	if alone && set.scheduler.requests.Pod.Load() == nil && hadTimeToStart {
 		return true, nil
 	}
 	if set.orphanedGeneration != record.Generation {

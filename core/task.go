@@ -41,7 +41,7 @@ type Task struct {
 	// AtMostOnce disables retries and the repetition of an interrupted attempt.
 	AtMostOnce bool `json:"at_most_once,omitempty"`
 
-	// Retention is how long the task is kept after it has finished (see [Job.Retention]). The
+	// Retention is how long the task is kept after it has finished (see [jobtype.Job.Retention]). The
 	// default is 24 hours if ID is set, and one hour otherwise. The minimum is one minute.
 	Retention time.Duration `json:"retention,omitempty"`
 
@@ -81,7 +81,7 @@ type Task struct {
 	Deadline time.Time `json:"deadline,omitzero"`
 }
 
-// Values for [Retry.Max] in a [Task]. A [Job] has no retries unless its Max is positive.
+// Values for [jobtype.Retry.Max] in a [Task]. A [Job] has no retries unless its Max is positive.
 const (
 	NoTaskRetries      = -1 // the first failure is final
 	DefaultTaskRetries = 20 // selected by a Max of 0; they last about 12 hours with the default delays
@@ -96,7 +96,7 @@ const (
 )
 
 // TaskID returns the job ID of the task with the given [Task.Handler] and [Task.ID].
-func TaskID(handler, id string) string { return handler + keyspace.TaskMark + id }
+func TaskID(handler, id string) string { return keyspace.TaskID(handler, id) }
 
 // Job returns the one-off job that [Scheduler.Enqueue] would store for the task, with the task's
 // defaults filled in. It does not validate the task. Enqueue also generates a missing ID, applies
@@ -115,11 +115,11 @@ func (t *Task) definition() *jobdef.Job {
 	j := &jobdef.Job{
 		ID:         TaskID(t.Handler, t.ID),
 		Handler:    t.Handler,
-		Payload:    t.Payload.inner,
-		Schedule:   taskSchedule(t.At),
-		Misfire:    jobdef.Misfire{After: validate.MaxDuration},
-		Recover:    jobdef.RecoverRerun,
-		Retry:      jobdef.Retry(t.Retry),
+		Payload:    t.Payload,
+		Schedule:   Schedule(taskSchedule(t.At)),
+		Misfire:    Misfire{After: validate.MaxDuration},
+		Recover:    RecoverRerun,
+		Retry:      t.Retry,
 		Retention:  t.retention(),
 		Timeout:    t.Timeout,
 		Priority:   t.Priority,
@@ -127,15 +127,15 @@ func (t *Task) definition() *jobdef.Job {
 		Labels:     t.Labels,
 		Group:      t.Group,
 		GroupLimit: t.GroupLimit,
-		GroupRate:  jobdef.Rate(t.GroupRate),
+		GroupRate:  t.GroupRate,
 		Ordered:    t.Ordered,
 		Discard:    t.Discard,
 		Deadline:   t.Deadline.UTC(),
 	}
 	switch {
 	case t.AtMostOnce:
-		j.Recover = jobdef.RecoverAuto
-		j.Retry = jobdef.Retry{}
+		j.Recover = RecoverAuto
+		j.Retry = Retry{}
 	case t.Retry.Max < 0:
 		j.Retry.Max = 0
 	case t.Retry.Max == 0:

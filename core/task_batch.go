@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/belfry-io/belfry/core/internal/request"
 )
 
 // An EnqueueResult is the result of [Scheduler.EnqueueAll] for one task.
@@ -110,7 +112,7 @@ func (b *taskBatch) store(ctx context.Context) {
 		_, _ = b.scheduler.client.Initialize(ctx)
 	}
 	for _, round := range b.rounds {
-		var ticket sharedTicket
+		var ticket request.SharedTicket
 		var taken atomic.Int64
 		work := func() {
 			for n := int(taken.Add(1)); n <= len(round); n = int(taken.Add(1)) {
@@ -128,7 +130,7 @@ func (b *taskBatch) store(ctx context.Context) {
 
 var errEarlierTask = errors.New("enqueue task: the task was not sent, because an earlier task of its group has an error; enqueue both again")
 
-func (b *taskBatch) storeTask(ctx context.Context, i int, ticket *sharedTicket) {
+func (b *taskBatch) storeTask(ctx context.Context, i int, ticket *request.SharedTicket) {
 	result := &b.results[i]
 	before, follows := b.previous[i]
 	afterError := follows && b.blocked[before]

@@ -8,14 +8,17 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
 	"github.com/belfry-io/belfry/core/internal/validate"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // A TaskAction is what [Scheduler.ChangeTasks] does to each task.
@@ -90,7 +93,7 @@ const (
 // the filter. It needs an [IncidentRewriter]. A handler that is still running can leave another error,
 // so repeat the change when it has returned.
 func (s *Scheduler) ChangeTasks(ctx context.Context, change TaskChange) (TaskChanges, error) {
-	b := &bulkChange{TaskChange: change, scheduler: s, access: accessOf(ctx), resume: change.After}
+	b := &bulkChange{TaskChange: change, scheduler: s, access: authz.Of(ctx), resume: change.After}
 	if err := b.run(ctx); err != nil {
 		b.result.After = b.resume
 		return b.result, fmt.Errorf("%s tasks: %w", cmp.Or(change.Action.String(), "change"), err)
@@ -103,7 +106,7 @@ type bulkChange struct {
 	TaskChange
 
 	scheduler *Scheduler
-	access    Access
+	access    authz.Access
 	began     clock.Micros // time of the first call of the series
 	now       clock.Micros
 	resume    string // the cursor that repeats this call
@@ -114,7 +117,7 @@ func (b *bulkChange) run(ctx context.Context) error {
 	if err := b.check(); err != nil {
 		return err
 	}
-	_, env, err := b.scheduler.clientEnv(ctx)
+	_, env, err := b.scheduler.requests.Env(ctx)
 	if err != nil {
 		return err
 	}
@@ -150,9 +153,9 @@ func (b *bulkChange) retriesFailed() bool { return b.Action == RetryTasks && b.S
 // check validates the change, and checks that the caller has its role.
 func (b *bulkChange) check() error {
 	ended := b.State == TaskFailed || b.State == TaskFinished
-	role := RoleOperator
+	role := admintype.RoleOperator
 	if b.Action.deletes() {
-		role = RoleEditor
+		role = admintype.RoleEditor
 	}
 	switch {
 	case b.Action < CancelTasks || b.Action > EraseTasks:
@@ -166,7 +169,7 @@ func (b *bulkChange) check() error {
 	case b.Action == CancelTasks && ended:
 		return &FieldError{Field: "state", Problem: "a " + b.State.String() + " task cannot be cancelled", Remedy: "delete the tasks instead"}
 	case !b.access.Allows(role):
-		return b.access.deny(role, "these tasks")
+		return b.access.Deny(role, "these tasks")
 	}
 	return nil
 }
@@ -178,15 +181,15 @@ func (b *bulkChange) audit(ctx context.Context) error {
 		filter = append(filter, "handler "+b.Handler)
 	}
 	if b.IDPrefix != "" {
-		filter = append(filter, "ID prefix "+cliptext.Head(b.IDPrefix, validate.MaxName))
+		filter = append(filter, "ID prefix "+textutil.Head(b.IDPrefix, validate.MaxName))
 	}
 	if b.Group != "" {
-		filter = append(filter, "group "+cliptext.Head(b.Group, validate.MaxName))
+		filter = append(filter, "group "+textutil.Head(b.Group, validate.MaxName))
 	}
 	if b.State != 0 {
 		filter = append(filter, "state "+b.State.String())
 	}
-	return b.scheduler.auditOther(ctx, AuditTasks, cliptext.Head(b.Queue, validate.MaxName), did, strings.Join(filter, ", "))
+	return b.scheduler.audit.Add(ctx, admintype.AuditTasks, textutil.Head(b.Queue, validate.MaxName), did, strings.Join(filter, ", "))
 }
 
 // selects reports whether the filter and the action apply to a task in the given state.
@@ -230,38 +233,38 @@ func (b *bulkChange) retriedAlready(state *step.State) bool {
 func (b *bulkChange) change(ctx context.Context, keys []string) error {
 	for batch := range slices.Chunk(keys, changeBatch) {
 		requests := b.requestsFor(ctx, batch)
-		if err := b.scheduler.requestAll(ctx, requests, b.DryRun); err != nil {
+		if err := b.scheduler.requests.DoAll(ctx, requests, b.DryRun); err != nil {
 			return err
 		}
 		for _, req := range requests {
-			if req.err != nil && !isLeftAlone(req) {
-				return req.err
+			if req.Err != nil && !isLeftAlone(req) {
+				return req.Err
 			}
-			if req.err == nil {
-				b.result.add(req.id)
+			if req.Err == nil {
+				b.result.add(req.Id)
 			}
 		}
 	}
 	return nil
 }
 
-func (b *bulkChange) requestsFor(ctx context.Context, keys []string) []*request {
+func (b *bulkChange) requestsFor(ctx context.Context, keys []string) []*request.Request {
 	full := b.Action != RetryTasks && b.scheduler.lacksRoomForTombstones(ctx)
-	requests := make([]*request, len(keys))
+	requests := make([]*request.Request, len(keys))
 	for i, key := range keys {
 		requests[i] = newTaskRequest(b.Action.String(), strings.TrimPrefix(key, keyspace.JobPrefix), b.event)
-		requests[i].inBulk = true
-		requests[i].storeFull = full
+		requests[i].InBulk = true
+		requests[i].StoreFull = full
 		if b.Action.deletes() {
-			requests[i].makes = step.EventDelete
+			requests[i].Makes = step.EventDelete
 		}
 	}
 	return requests
 }
 
 // isLeftAlone reports whether a request's error only means that the change does not apply to its task.
-func isLeftAlone(req *request) bool {
-	return errors.Is(req.err, errNotSelected) || isRejection(req.err) || req.spec != nil && req.spec.Problem != nil
+func isLeftAlone(req *request.Request) bool {
+	return errors.Is(req.Err, errNotSelected) || isRejection(req.Err) || req.Spec != nil && req.Spec.Problem != nil
 }
 
 func (c *TaskChanges) add(id string) {

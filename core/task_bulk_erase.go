@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
@@ -43,7 +44,7 @@ func (b *bulkChange) eraseNext(ctx context.Context, after string) error {
 // A taskIncident is an incident with an error, whose task's ID matches the change.
 type taskIncident struct {
 	entry   Entry
-	outcome step.Outcome
+	outcome step.StoredOutcome
 }
 
 // eraseIncidents makes one pass over the incident log. See [TaskChanges] for the result.
@@ -83,7 +84,7 @@ func (b *bulkChange) taskIncidents(page []Entry) (incidents []taskIncident, keys
 			continue
 		}
 		outcome, err := step.DecodeOutcome(entry.Data)
-		if err == nil && outcome.HasHandlerText() && b.access.admitsID(RoleEditor, outcome.Job) {
+		if err == nil && outcome.HasHandlerText() && b.access.AdmitsID(admintype.RoleEditor, outcome.Job) {
 			incidents = append(incidents, taskIncident{entry, outcome})
 			keys = append(keys, entry.Key)
 		}
@@ -93,7 +94,7 @@ func (b *bulkChange) taskIncidents(page []Entry) (incidents []taskIncident, keys
 
 // erases reports whether the change covers an incident, given the current record of its task's ID. known is
 // false if that depends on a queue or group that nothing shows.
-func (b *bulkChange) erases(o *step.Outcome, rec *Record) (erase, known bool) {
+func (b *bulkChange) erases(o *step.StoredOutcome, rec *Record) (erase, known bool) {
 	state, spec := step.DecodeRecord(rec)
 	exists := spec != nil && spec.Problem == nil && state.Mode != step.ModeDeleted
 	if exists && !b.selects(taskindex.StateOf(&state, spec.Group, b.now)) {
@@ -106,7 +107,7 @@ func (b *bulkChange) erases(o *step.Outcome, rec *Record) (erase, known bool) {
 		return true, true
 	case o.Queue != "":
 		return b.covers(job), true
-	case exists || !b.access.allowsAnyJob(RoleEditor, o.Job):
+	case exists || !b.access.AllowsAnyJob(admintype.RoleEditor, o.Job):
 		return false, true
 	}
 	idDecides := b.Queue == "" && b.Group == ""
@@ -114,7 +115,7 @@ func (b *bulkChange) erases(o *step.Outcome, rec *Record) (erase, known bool) {
 }
 
 func (b *bulkChange) covers(job *jobdef.Job) bool {
-	return b.matches(job) && b.access.allowsJob(RoleEditor, job)
+	return b.matches(job) && b.access.AllowsJob(admintype.RoleEditor, job)
 }
 
 func (b *bulkChange) rewrite(ctx context.Context, entries []Entry) error {

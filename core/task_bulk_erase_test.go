@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
@@ -65,10 +67,10 @@ func eraseTasks(c *clustertest.Cluster, ctx context.Context, change core.TaskCha
 
 func TestEraseLeavesNoErrorOfATenantInTheStore(t *testing.T) {
 	t.Parallel()
-	cases := map[core.TaskFilter]core.Grant{
-		{Group: "acme"}:     {Role: core.RoleEditor, Queues: []string{"default"}},
-		{IDPrefix: "acme/"}: {Role: core.RoleEditor},
-		{Handler: "work"}:   {Role: core.RoleEditor, Prefixes: []string{"acme/"}},
+	cases := map[core.TaskFilter]admintype.Grant{
+		{Group: "acme"}:     {Role: admintype.RoleEditor, Queues: []string{"default"}},
+		{IDPrefix: "acme/"}: {Role: admintype.RoleEditor},
+		{Handler: "work"}:   {Role: admintype.RoleEditor, Prefixes: []string{"acme/"}},
 	}
 	for filter, grant := range cases {
 		clustertest.WithPods(t, 1, failWithAddress, func(t *testing.T, c *clustertest.Cluster) {
@@ -76,7 +78,7 @@ func TestEraseLeavesNoErrorOfATenantInTheStore(t *testing.T) {
 			failMails(c, "globex")
 			others := placesOf(c, "globex@")
 
-			ctx := core.WithActor(core.WithAccess(t.Context(), core.Access{grant}), "ann")
+			ctx := core.WithActor(admin.WithAccess(t.Context(), admin.Access{grant}), "ann")
 			eraseTasks(c, ctx, core.TaskChange{TaskFilter: filter, DryRun: true}, "2 tasks, 2 errors, 0 unattributed")
 			eraseTasks(c, ctx, core.TaskChange{TaskFilter: filter}, "2 tasks, 2 errors, 0 unattributed")
 			eraseTasks(c, ctx, core.TaskChange{TaskFilter: filter, DryRun: true}, "0 tasks, 0 errors, 0 unattributed")
@@ -87,7 +89,7 @@ func TestEraseLeavesNoErrorOfATenantInTheStore(t *testing.T) {
 				t.Errorf("%+v has changed another tenant from %q to %q", filter, others, left)
 			}
 			var audited []string
-			for entry := range c.Client().Audit(t.Context(), core.AuditQuery{}) {
+			for entry := range admin.New(c.Client()).Audit(t.Context(), admintype.AuditQuery{}) {
 				audited = append(audited, entry.Did)
 			}
 			if !slices.Equal(audited, []string{"erased"}) {
@@ -125,10 +127,10 @@ func TestRefusedErasureChangesNothing(t *testing.T) {
 			}
 		}
 
-		operator := core.Grant{Role: core.RoleOperator}
-		editorElsewhere := core.Access{operator, {Role: core.RoleEditor, Queues: []string{"other"}}}
-		eraseTasks(c, core.WithAccess(t.Context(), editorElsewhere), change, "0 tasks, 0 errors, 0 unattributed")
-		expectRefusal(core.WithAccess(t.Context(), core.Access{operator}), c.Client(), "editor")
+		operator := admintype.Grant{Role: admintype.RoleOperator}
+		editorElsewhere := admin.Access{operator, {Role: admintype.RoleEditor, Queues: []string{"other"}}}
+		eraseTasks(c, admin.WithAccess(t.Context(), editorElsewhere), change, "0 tasks, 0 errors, 0 unattributed")
+		expectRefusal(admin.WithAccess(t.Context(), admin.Access{operator}), c.Client(), "editor")
 		expectRefusal(t.Context(), clientOf(c, struct{ core.Store }{c.Store}), "cannot change its incident log")
 		if after := placesOf(c, "acme@"); !slices.Equal(after, before) {
 			t.Errorf("got %q, want %q", after, before)

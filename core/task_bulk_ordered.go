@@ -98,20 +98,20 @@ func (b *bulkChange) planRetries(ctx context.Context, keys []string) (rounds [][
 	planned := map[string]int{} // ordered tasks, by group
 	for batch := range slices.Chunk(keys, changeBatch) {
 		requests := b.requestsFor(ctx, batch)
-		if err := b.scheduler.requestAll(ctx, requests, true); err != nil {
+		if err := b.scheduler.requests.DoAll(ctx, requests, true); err != nil {
 			return nil, false, err
 		}
 		for i, req := range requests {
 			if isLeftAlone(req) {
 				continue
 			}
-			if req.err != nil {
-				return nil, false, req.err
+			if req.Err != nil {
+				return nil, false, req.Err
 			}
 			round := 0
-			if req.spec.Ordered {
-				round = planned[req.spec.Group]
-				planned[req.spec.Group]++
+			if req.Spec.Ordered {
+				round = planned[req.Spec.Group]
+				planned[req.Spec.Group]++
 			}
 			if round == len(rounds) {
 				rounds = append(rounds, nil)

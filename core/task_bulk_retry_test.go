@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
@@ -72,7 +74,7 @@ func TestBulkRetryDeliversAnOrderedBacklogAtOnce(t *testing.T) {
 			if n := changeAll(c, t.Context(), core.TaskChange{Action: core.RetryTasks, TaskFilter: filter}); n != 0 {
 				t.Errorf("a retry without a state has changed %d tasks", n)
 			}
-			otherTeam := core.WithAccess(t.Context(), core.Access{{Role: core.RoleOperator, Prefixes: []string{"initech/"}}})
+			otherTeam := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleOperator, Prefixes: []string{"initech/"}}})
 			if n := changeAll(c, otherTeam, retryNow(filter)); n != 0 {
 				t.Errorf("another team has changed %d tasks", n)
 			}

@@ -20,7 +20,7 @@ func (s *Scheduler) lacksRoomForTombstones(ctx context.Context) bool {
 	}
 	limited, cancel := context.WithTimeout(ctx, spaceTimeout)
 	defer cancel()
-	space, err := s.Space(limited)
+	space, err := s.requests.Space(limited)
 	if err != nil || !space.Low {
 		s.roomUntil.Store(int64(s.clock.Now().Mono + roomLifetime))
 		return false

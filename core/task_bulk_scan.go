@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
@@ -59,15 +60,15 @@ func (b *bulkChange) changeIndexed(ctx context.Context, after string) error {
 // changeByKey changes the next tasks in the order of their keys. The due index would not do, because
 // tasks move within it and paused tasks are not in it.
 //
-// The cursor must be a key that the caller may learn. Under an [Access] without prefixes, the call
+// The cursor must be a key that the caller may learn. Under an admin.Access without prefixes, the call
 // therefore continues until it has passed one of the caller's own tasks.
 func (b *bulkChange) changeByKey(ctx context.Context, after string) error {
 	store := b.scheduler.store
-	query := JobQuery{After: strings.TrimPrefix(after, keyspace.JobPrefix)}
+	query := authz.Range{After: strings.TrimPrefix(after, keyspace.JobPrefix)}
 	if b.Handler != "" {
 		query.Prefix = TaskID(b.Handler, b.IDPrefix)
 	}
-	prefixes, err := visiblePrefixes(ctx, store, b.access, query)
+	prefixes, err := authz.VisiblePrefixes(ctx, store, b.access, query)
 	if err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func (b *bulkChange) decodeCursor() (string, error) {
 	if b.After == "" {
 		b.began = b.now
 		if b.Action != RetryTasks {
-			b.began = b.scheduler.enqueued.next(b.now) // the times of this client's tasks can be ahead of the store's
+			b.began = b.scheduler.requests.Enqueued.Next(b.now) // the times of this client's tasks can be ahead of the store's
 		}
 		return "", nil
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
@@ -90,8 +92,8 @@ func TestChangeTasksLeavesLaterTasksAndTheIncidentsAlone(t *testing.T) {
 		incidents, err := c.Store.Log(ctx, core.LogQuery{Limit: 10})
 		c.Must(err)
 		entries := 0
-		for entry := range c.Client().Audit(ctx, core.AuditQuery{}) {
-			if entries++; entry.Kind != core.AuditTasks || entry.Name != "default" || entry.Did != "cancelled" {
+		for entry := range admin.New(c.Client()).Audit(ctx, admintype.AuditQuery{}) {
+			if entries++; entry.Kind != admintype.AuditTasks || entry.Name != "default" || entry.Did != "cancelled" {
 				t.Errorf("got %+v", entry)
 			}
 		}
@@ -124,20 +126,20 @@ func TestQueuesListsAndChangesStayInTheScope(t *testing.T) {
 	t.Parallel()
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		enqueueBatch(c, 1500, func(i int) core.Task { return core.Task{Queue: []string{"ours", "theirs", "theirs"}[i%3]} })
-		scope := func(role core.Role) context.Context {
-			return core.WithAccess(t.Context(), core.Access{{Role: role, Queues: []string{"ours"}}})
+		scope := func(role admintype.Role) context.Context {
+			return admin.WithAccess(t.Context(), admin.Access{{Role: role, Queues: []string{"ours"}}})
 		}
 		ready := core.TaskFilter{State: core.TaskReady}
-		queues, err := c.Client().Queues(scope(core.RoleViewer))
-		if err != nil || len(queues) != 1 || queues[0].Ready != 500 || countListed(c, scope(core.RoleViewer), ready) != 500 {
+		queues, err := c.Client().Queues(scope(admintype.RoleViewer))
+		if err != nil || len(queues) != 1 || queues[0].Ready != 500 || countListed(c, scope(admintype.RoleViewer), ready) != 500 {
 			t.Errorf("got %+v, %v", queues, err)
 		}
-		for action, role := range map[core.TaskAction]core.Role{core.CancelTasks: core.RoleViewer, core.DeleteTasks: core.RoleOperator} {
+		for action, role := range map[core.TaskAction]admintype.Role{core.CancelTasks: admintype.RoleViewer, core.DeleteTasks: admintype.RoleOperator} {
 			if _, err := c.Client().ChangeTasks(scope(role), core.TaskChange{Action: action, TaskFilter: ready}); !errors.Is(err, core.ErrForbidden) {
 				t.Errorf("%s as %s: %v", action, role, err)
 			}
 		}
-		cancelled := changeAll(c, scope(core.RoleOperator), core.TaskChange{Action: core.CancelTasks, TaskFilter: ready})
+		cancelled := changeAll(c, scope(admintype.RoleOperator), core.TaskChange{Action: core.CancelTasks, TaskFilter: ready})
 		if left := queuesOf(c, c.Client()); cancelled != 500 || left["ours"].Ready != 0 || left["theirs"].Ready != 1000 {
 			t.Errorf("%d tasks were cancelled, which left %+v", cancelled, left)
 		}
@@ -150,7 +152,7 @@ func TestTeamPaysOnlyForItsOwnTasksAndLearnsNoOtherID(t *testing.T) {
 		enqueueBatch(c, 300, func(i int) core.Task {
 			return core.Task{Queue: "idle", ID: fmt.Sprint([]string{"a/", "billing/", "z/"}[i%3], i)}
 		})
-		team := core.WithAccess(t.Context(), core.Access{{Role: core.RoleOperator, Prefixes: []string{"billing/"}}})
+		team := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleOperator, Prefixes: []string{"billing/"}}})
 		got, err := c.Client().ChangeTasks(team, core.TaskChange{Action: core.CancelTasks, Queue: "idle"})
 		if err != nil || got.Tasks != 100 || got.Scanned != 100 {
 			t.Errorf("got %+v, %v", got, err)
@@ -162,7 +164,7 @@ func TestTeamPaysOnlyForItsOwnTasksAndLearnsNoOtherID(t *testing.T) {
 			c.Must(err)
 			time.Sleep(time.Second)
 		}
-		other := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Queues: []string{"idle"}}})
+		other := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleViewer, Queues: []string{"idle"}}})
 		tasks, cursor, err := c.Client().TaskPage(other, core.TaskQuery{State: core.TaskFailed, Limit: 1})
 		if _, key, _ := strings.Cut(cursor, "-"); err != nil || len(tasks) != 0 || key != "" {
 			t.Errorf("got %d tasks, the cursor %q and %v", len(tasks), cursor, err)

@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
-	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -44,10 +45,10 @@ func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 }
 
 // enqueue stores one task. ticket is nil unless the task shares a ticket with others.
-func (s *Scheduler) enqueue(ctx context.Context, task *Task, ticket *sharedTicket) (Enqueued, error) {
+func (s *Scheduler) enqueue(ctx context.Context, task *Task, ticket *request.SharedTicket) (Enqueued, error) {
 	job, err := task.validDefinition(&s.taskIDs, s.clock.StoreTime())
-	access := accessOf(ctx)
-	allowed := err == nil && access.allowsJob(RoleEditor, job) && access.allowsStoringID(job.ID)
+	access := authz.Of(ctx)
+	allowed := err == nil && access.AllowsJob(admintype.RoleEditor, job) && access.AllowsStoringID(job.ID)
 	if allowed {
 		err = s.registerQueue(ctx, job.QueueName())
 	}
@@ -62,8 +63,8 @@ func (s *Scheduler) enqueue(ctx context.Context, task *Task, ticket *sharedTicke
 }
 
 // putTask stores the job that stands for a task.
-func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job, ticket *sharedTicket) (Enqueued, error) {
-	req := newRequest("enqueue", job.ID, step.Event{
+func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job, ticket *request.SharedTicket) (Enqueued, error) {
+	req := request.New("enqueue", job.ID, step.Event{
 		Type:     step.EventPut,
 		Job:      job,
 		Create:   task.Debounce == 0,
@@ -71,33 +72,16 @@ func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job, ti
 		UniqueID: task.ID == "",
 		Debounce: task.debounce(),
 	})
-	req.ticket = ticket
+	req.Ticket = ticket
 	if !task.At.IsZero() {
-		req.minTicket = job.Schedule.Fixed()
+		req.MinTicket = job.FireSchedule().Fixed()
 	}
-	err := s.request(ctx, req)
+	err := s.requests.Do(ctx, req)
 	switch {
 	case errors.Is(err, ErrExists):
-		return Enqueued{Job: job.ID, Fire: req.spec.OneOff().Time(), Duplicate: true}, nil
+		return Enqueued{Job: job.ID, Fire: req.Spec.OneOff().Time(), Duplicate: true}, nil
 	case err != nil:
 		return Enqueued{}, err
 	}
-	return Enqueued{Job: job.ID, Fire: req.fire.Time(), Replaced: req.effects.Replaced}, nil
-}
-
-// An enqueueClock gives a client's tasks increasing times, which keep them in order in their group
-// even if the estimate of the store's time stands still or is corrected.
-type enqueueClock struct {
-	mu   sync.Mutex
-	last clock.Micros
-}
-
-func (c *enqueueClock) next(now clock.Micros) clock.Micros {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.last-now > clock.Second { // the clock was set back, and tasks must not wait for it
-		c.last = 0
-	}
-	c.last = max(c.last+1, now)
-	return c.last
+	return Enqueued{Job: job.ID, Fire: req.Fire.Time(), Replaced: req.Effects.Replaced}, nil
 }

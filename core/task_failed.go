@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
 
@@ -40,7 +42,7 @@ func (s *Scheduler) FailedTasks(ctx context.Context) iter.Seq2[JobStatus, error]
 // CountFailedTasks returns the number of tasks that [Scheduler.FailedTasks] lists. It stops
 // counting at limit.
 func (s *Scheduler) CountFailedTasks(ctx context.Context, limit int) (int, error) {
-	if !accessOf(ctx).AllowsAll(RoleViewer) { // only the first entries are checked, so that the cost stays bounded
+	if !authz.Of(ctx).AllowsAll(admintype.RoleViewer) { // only the first entries are checked, so that the cost stays bounded
 		tasks, _, err := s.TaskPage(ctx, TaskQuery{State: TaskFailed, Limit: MaxBatch, Brief: true})
 		return min(len(tasks), limit), err
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
@@ -22,7 +24,7 @@ func TestTaskInFrontReadsOnlyTheStartOfABacklog(t *testing.T) {
 		entries := 0
 		count := faultstore.Rule{Methods: faultstore.Due, After: func(call *faultstore.Call) { entries += len(call.Records) }}
 		store := faultstore.Wrap(struct{ core.Store }{c.Store.Connect()}, count) // without a fast count
-		front, err := clientOf(c, store).TaskInFront(t.Context(), "work~0001")
+		front, err := admin.New(clientOf(c, store)).TaskInFront(t.Context(), "work~0001")
 		if front != "work~3000" || err != nil || entries > 2000 {
 			t.Errorf("got %q, %v after reading %d entries", front, err, entries)
 		}
@@ -37,8 +39,8 @@ func TestTaskInFrontNeedsAccessToBothTasks(t *testing.T) {
 			enqueueFrom(c, client, core.Task{Handler: handler, ID: "a", Group: "g", Ordered: true})
 		}
 		for _, handler := range handlers {
-			ctx := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Handlers: []string{handler}}})
-			front, err := client.TaskInFront(ctx, "second~a")
+			ctx := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleViewer, Handlers: []string{handler}}})
+			front, err := admin.New(client).TaskInFront(ctx, "second~a")
 			if front != "" || !errors.Is(err, core.ErrForbidden) || strings.Contains(err.Error(), "first~a") {
 				t.Errorf("with access to %s: %q, %v", handler, front, err)
 			}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -59,14 +61,14 @@ func (q *TaskQuery) pageSize() int { return min(cmp.Or(max(q.Limit, 0), taskPage
 //
 // Without a state, or with [TaskPaused] or [TaskFinished], the tasks come in the order of their job
 // IDs, and the cursor is a job ID. A call then reads about 10,000 records at most. It continues while
-// all of them are outside the caller's [Access], and returns [ErrInvalid] after about 100,000.
+// all of them are outside the caller's admin.Access, and returns [ErrInvalid] after about 100,000.
 func (s *Scheduler) TaskPage(ctx context.Context, q TaskQuery) (tasks []JobStatus, next string, err error) {
 	if q.State == 0 || q.State == TaskPaused || q.State == TaskFinished {
-		scan := taskScan{TaskQuery: &q, scheduler: s, access: accessOf(ctx)}
+		scan := taskScan{TaskQuery: &q, scheduler: s, access: authz.Of(ctx)}
 		tasks, next, err = scan.page(ctx)
 	} else {
 		var keys []string
-		keys, next, err = s.findTasks(ctx, q.search(accessOf(ctx)), q.After)
+		keys, next, err = s.findTasks(ctx, q.search(authz.Of(ctx)), q.After)
 		if err == nil && len(keys) > 0 {
 			tasks, err = s.readTasks(ctx, keys, &q)
 		}
@@ -78,7 +80,7 @@ func (s *Scheduler) TaskPage(ctx context.Context, q TaskQuery) (tasks []JobStatu
 }
 
 // search returns the query in the terms of the index, without its cursor.
-func (q *TaskQuery) search(access Access) *taskindex.Search {
+func (q *TaskQuery) search(access authz.Access) *taskindex.Search {
 	return &taskindex.Search{
 		State:   taskindex.State(q.State),
 		Queues:  []string{q.Queue},
@@ -114,17 +116,17 @@ func (s *Scheduler) indexFor(ctx context.Context, search *taskindex.Search) (ind
 		return taskindex.Open(ctx, s.client, s.clock.StoreTime())
 	}
 	if search.Queues[0] == "" {
-		if search.Queues, _, err = s.queueNames(ctx); err != nil {
+		if search.Queues, _, err = s.requests.QueueNames(ctx); err != nil {
 			return nil, err
 		}
 	}
-	index, _, err = s.openIndex(ctx)
+	index, _, err = s.requests.OpenIndex(ctx)
 	return index, err
 }
 
 // readTasks returns the status of those tasks that still match the query.
 func (s *Scheduler) readTasks(ctx context.Context, keys []string, q *TaskQuery) (tasks []JobStatus, err error) {
-	names, err := s.podNames(ctx)
+	names, err := s.requests.PodNames(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +138,7 @@ func (s *Scheduler) readTasks(ctx context.Context, keys []string, q *TaskQuery) 
 	now := s.clock.StoreTime()
 	for i := range recs {
 		state, spec := step.DecodeRecord(&recs[i])
-		if spec == nil || !q.selects(spec, &state, now) || !accessOf(ctx).allowsJob(RoleViewer, &spec.Job) {
+		if spec == nil || !q.selects(spec, &state, now) || !authz.Of(ctx).AllowsJob(admintype.RoleViewer, &spec.Job) {
 			continue
 		}
 		status, err := s.listedTask(ctx, q, recs[i].Version, spec, &state)

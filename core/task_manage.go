@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/step"
 )
 
@@ -38,13 +39,13 @@ func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time)
 			return step.Event{}, err
 		}
 		j := spec.Job
-		j.Schedule = taskSchedule(at)
+		j.Schedule = Schedule(taskSchedule(at))
 		return step.Event{Type: step.EventPut, Job: &j, Task: true}, j.Validate()
 	})
-	if err := s.request(ctx, req); err != nil {
+	if err := s.requests.Do(ctx, req); err != nil {
 		return Trigger{}, err
 	}
-	return Trigger{Job: id, Fire: req.fire.Time()}, nil
+	return Trigger{Job: id, Fire: req.Fire.Time()}, nil
 }
 
 // CancelTask deletes an unfinished task. The id argument is the task's job ID. A waiting task never
@@ -59,8 +60,8 @@ func (s *Scheduler) CancelTask(ctx context.Context, id string) error {
 		}
 		return step.Event{Type: step.EventDelete, Task: true}, nil
 	})
-	req.deletes = true
-	return s.request(ctx, req)
+	req.Deletes = true
+	return s.requests.Do(ctx, req)
 }
 
 // RetryTask runs a failed task again, with a new trigger and all of its retries. The id argument is
@@ -76,10 +77,10 @@ func (s *Scheduler) RetryTask(ctx context.Context, id string) (Trigger, error) {
 	req := newTaskRequest("retry", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
 		return retryEvent(state), nil
 	})
-	if err := s.request(ctx, req); err != nil {
+	if err := s.requests.Do(ctx, req); err != nil {
 		return Trigger{}, err
 	}
-	return Trigger{Job: id, Fire: req.fire.Time()}, nil
+	return Trigger{Job: id, Fire: req.Fire.Time()}, nil
 }
 
 func retryEvent(state *step.State) step.Event {
@@ -105,7 +106,7 @@ func (s *Scheduler) pauseTask(ctx context.Context, id string, pause step.Event) 
 		}
 		return pause, nil
 	})
-	return s.request(ctx, req)
+	return s.requests.Do(ctx, req)
 }
 
 var errTaskFinished = fmt.Errorf("pending task %w: the task has already finished", ErrNotFound)
@@ -119,9 +120,9 @@ func errNotATask() error {
 }
 
 // newTaskRequest returns a request whose event depends on the current record of a task.
-func newTaskRequest(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (step.Event, error)) *request {
-	req := newRequest(verb, id, step.Event{})
-	req.makeEvent = func(spec *jobdef.Spec) (step.Event, error) {
+func newTaskRequest(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (step.Event, error)) *request.Request {
+	req := request.New(verb, id, step.Event{})
+	req.MakeEvent = func(spec *jobdef.Spec) (step.Event, error) {
 		switch {
 		case spec == nil && !strings.Contains(id, keyspace.TaskMark):
 			return step.Event{}, fmt.Errorf("%w; a task's job ID has the form HANDLER%sID", ErrNotFound, keyspace.TaskMark)
@@ -130,7 +131,7 @@ func newTaskRequest(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (
 		case !spec.IsTask():
 			return step.Event{}, errNotATask()
 		}
-		return makeEvent(spec, &req.state)
+		return makeEvent(spec, &req.State)
 	}
 	return req
 }

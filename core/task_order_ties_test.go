@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
@@ -113,7 +114,7 @@ func TestTaskInFrontIsTheFirstOfManyWithOneStartTime(t *testing.T) {
 		task.At = time.Now().Add(time.Minute)
 		c.Enqueue(task)
 		ids := enqueueTies(c, 3100, task)
-		if front, err := c.Client().TaskInFront(t.Context(), ids[7]); front != "work~z" || err != nil {
+		if front, err := admin.New(c.Client()).TaskInFront(t.Context(), ids[7]); front != "work~z" || err != nil {
 			t.Errorf("got %q, %v", front, err)
 		}
 	})

@@ -3,14 +3,10 @@ package core
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
 // queueRecheck is how long a client assumes that the record of a queue still exists.
@@ -47,32 +43,6 @@ func (s *Scheduler) registerQueue(ctx context.Context, queue string) error {
 	}
 	s.queues.checked.Store(queue, now)
 	return nil
-}
-
-// registeredQueues returns the names of up to MaxBatch queues that tasks have used, and the default
-// queue.
-func (s *Scheduler) registeredQueues(ctx context.Context) ([]string, error) {
-	recs, err := storeio.ListFirst(ctx, s.store, ListQuery{Prefix: keyspace.QueuePrefix}, MaxBatch)
-	names := []string{DefaultQueue}
-	for i := range recs {
-		names = append(names, strings.TrimPrefix(recs[i].Key, keyspace.QueuePrefix))
-	}
-	return names, err
-}
-
-// queueNames returns the sorted names of the queues that tasks have used or that pods serve. It also
-// returns the pods.
-func (s *Scheduler) queueNames(ctx context.Context) ([]string, []*fleet.Peer, error) {
-	names, err := s.registeredQueues(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	pods, err := fleet.ListPeers(ctx, s.store)
-	for _, pod := range pods {
-		names = append(names, pod.Status.Queues...)
-	}
-	slices.Sort(names)
-	return slices.Compact(names), pods, err
 }
 
 // createQueue creates a queue's record unless another client has. The first tasks of a queue often

@@ -9,11 +9,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
 	"github.com/belfry-io/belfry/internal/base/requestkey"
 )
@@ -34,11 +38,11 @@ const LabelRunOf = jobdef.LabelRunOf // "run-of"
 // RunWith returns [ErrNotFound] if the job does not exist, and [ErrInvalid] if the payload is
 // invalid.
 func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Trigger, error) {
-	if err := payload.inner.Check(); err != nil {
+	if err := jobdef.ContentOf(&payload).Check(); err != nil {
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
-	if !accessOf(ctx).admitsID(RoleEditor, id) { // template would reveal whether the job exists
-		return Trigger{}, fmt.Errorf("run job %q: %w", id, forbidden(ctx, RoleEditor, "this job"))
+	if !authz.Of(ctx).AdmitsID(admintype.RoleEditor, id) { // template would reveal whether the job exists
+		return Trigger{}, fmt.Errorf("run job %q: %w", id, authz.Forbidden(ctx, admintype.RoleEditor, "this job"))
 	}
 	original, err := s.template(ctx, id)
 	if err != nil {
@@ -49,14 +53,14 @@ func (s *Scheduler) RunWith(ctx context.Context, id string, payload Payload) (Tr
 	if err := once.CheckSecrets(); err != nil {
 		return Trigger{}, fmt.Errorf("run job %q: %w", id, err)
 	}
-	req := newRequest("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: key == ""})
-	switch err := s.request(ctx, req); {
+	req := request.New("run", once.ID, step.Event{Type: step.EventPut, Job: once, Create: true, Once: true, UniqueID: key == ""})
+	switch err := s.requests.Do(ctx, req); {
 	case errors.Is(err, ErrExists):
-		return Trigger{Job: req.id, Fire: req.state.Manual.Time()}, nil
+		return Trigger{Job: req.Id, Fire: req.State.Manual.Time()}, nil
 	case err != nil:
 		return Trigger{}, err
 	}
-	return Trigger{Job: req.id, Fire: req.fire.Time()}, nil
+	return Trigger{Job: req.Id, Fire: req.Fire.Time()}, nil
 }
 
 // template reads the current definition of a job for RunWith.
@@ -73,7 +77,7 @@ func (s *Scheduler) template(ctx context.Context, id string) (*jobdef.Spec, erro
 	state, spec := step.DecodeRecord(&rec)
 	switch {
 	case spec == nil:
-		return nil, s.missingJob(ctx, &rec)
+		return nil, s.requests.MissingJob(ctx, &rec)
 	case state.Mode == step.ModeDeleted:
 		return nil, ErrNotFound
 	case spec.Problem != nil:
@@ -94,7 +98,7 @@ func oneOffWithPayload(original *jobdef.Job, payload Payload, suffix string) *jo
 	j := original.Inherited()
 	j.ID = origin + jobdef.RunOfInfix + keyspace.TaskMark + suffix
 	j.Handler = original.HandlerName()
-	j.Payload = payload.inner
+	j.Payload = payload
 	j.Labels = lazymap.Set(maps.Clone(j.Labels), LabelRunOf, origin)
 	return j
 }
@@ -143,7 +147,7 @@ func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
 	}
 
 	slices.SortStableFunc(status.Recent, func(a, b Outcome) int { return b.Ended.Compare(a.Ended) })
-	slices.SortStableFunc(status.Acts, func(a, b Act) int { return b.Time.Compare(a.Time) })
+	slices.SortStableFunc(status.Acts, func(a, b jobtype.Act) int { return b.Time.Compare(a.Time) })
 	status.Acts = status.Acts[:min(len(status.Acts), step.MaxAuditEntries)]
 	return nil
 }
@@ -151,10 +155,10 @@ func (s *Scheduler) addRunsWith(ctx context.Context, status *JobStatus) error {
 // markCustom marks the runs of a task that RunWith has created, which are not the original job's regular work.
 func (s *JobStatus) markCustom() {
 	for i := range s.Pending {
-		s.Pending[i].Work = CustomWork
+		s.Pending[i].Work = jobtype.CustomWork
 	}
 	for i := range s.Recent {
-		s.Recent[i].Work = CustomWork
+		s.Recent[i].Work = jobtype.CustomWork
 	}
 }
 

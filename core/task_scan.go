@@ -6,6 +6,8 @@ import (
 	"iter"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -24,7 +26,7 @@ type taskScan struct {
 	*TaskQuery
 
 	scheduler *Scheduler
-	access    Access
+	access    authz.Access
 	read      int
 }
 
@@ -45,7 +47,7 @@ func (t *taskScan) page(ctx context.Context) (tasks []JobStatus, next string, er
 		for i := range recs {
 			id := strings.TrimPrefix(recs[i].Key, keyspace.JobPrefix)
 			state, spec := step.DecodeRecord(&recs[i])
-			visible := spec != nil && state.Mode != step.ModeDeleted && t.access.allowsJob(RoleViewer, &spec.Job)
+			visible := spec != nil && state.Mode != step.ModeDeleted && t.access.AllowsJob(admintype.RoleViewer, &spec.Job)
 			if visible && spec.IsTask() && t.selects(spec, &state, now) {
 				if len(tasks) == t.pageSize() {
 					return tasks, next, nil
@@ -57,7 +59,7 @@ func (t *taskScan) page(ctx context.Context) (tasks []JobStatus, next string, er
 				status.setPodNames(names)
 				tasks = append(tasks, status)
 			}
-			if visible || t.access.allowsAnyJob(RoleViewer, id) {
+			if visible || t.access.AllowsAnyJob(admintype.RoleViewer, id) {
 				next = id
 			}
 		}
@@ -147,17 +149,17 @@ func (t *taskScan) rangesBeside(id string) []string {
 	if !isTask {
 		return nil
 	}
-	return t.access.prefixes(t.prefixFor(handler), []string{handler})
+	return t.access.Prefixes(t.prefixFor(handler), []string{handler})
 }
 
 // resumeAfter returns the position from which the scan continues once it has read id and the ranges
 // beside it. It skips the rest of a namespace that is outside the scope.
 func (t *taskScan) resumeAfter(id string) string {
 	name, _, isTask := strings.Cut(id, keyspace.TaskMark)
-	namespace, _, inNamespace := strings.Cut(name, namespaceMark)
+	namespace, _, inNamespace := strings.Cut(name, authz.NamespaceMark)
 	switch {
-	case inNamespace && len(t.access.prefixes(namespace+namespaceMark, nil)) == 0:
-		return endOfRange(id)
+	case inNamespace && len(t.access.Prefixes(namespace+authz.NamespaceMark, nil)) == 0:
+		return authz.EndOfRange(id)
 	case isTask:
 		return name + keyspace.AfterTaskMark
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -68,7 +70,7 @@ func (s *JobStatus) TaskState(now time.Time) TaskState {
 		facts.ReadyAt = clock.FromTime(s.Next)
 	case s.Downstream != nil: // a failure counts once it has been delivered
 	case len(s.Recent) > 0:
-		facts.Failed = step.OutcomeKind(s.Recent[0].Kind).FailsTask()
+		facts.Failed = step.FailsTask(s.Recent[0].Kind)
 	default:
 		facts.Failed = s.PodFailure != nil
 	}
@@ -93,15 +95,15 @@ func (f *TaskFilter) Matches(job *Job) bool {
 
 // mayMatch reports whether all fields but State can match a task whose definition has not been
 // read, and whether access can include that task.
-func (f *TaskFilter) mayMatch(task *taskindex.Task, access Access) bool {
+func (f *TaskFilter) mayMatch(task *taskindex.Task, access authz.Access) bool {
 	job := task.Job()
 	switch {
 	case !f.matchesKey(task.Key), f.Group != "" && task.Group != "" && f.Group != task.Group:
 		return false
 	case task.Queue == "" || task.RunsWithPayload():
-		return access.admitsID(RoleViewer, job.ID)
+		return access.AdmitsID(admintype.RoleViewer, job.ID)
 	}
-	return (f.Queue == "" || f.Queue == task.Queue) && access.allowsJob(RoleViewer, job)
+	return (f.Queue == "" || f.Queue == task.Queue) && access.AllowsJob(admintype.RoleViewer, job)
 }
 
 // matches reports whether all fields but State match a task.
@@ -121,10 +123,10 @@ func (f *TaskFilter) matchesKey(key string) bool {
 }
 
 // mayLearnKey reports whether access may learn the key of a task whose definition has not been read.
-func mayLearnKey(task *taskindex.Task, access Access) bool {
+func mayLearnKey(task *taskindex.Task, access authz.Access) bool {
 	job := task.Job()
-	if task.Queue != "" && !task.RunsWithPayload() && access.allowsJob(RoleViewer, job) {
+	if task.Queue != "" && !task.RunsWithPayload() && access.AllowsJob(admintype.RoleViewer, job) {
 		return true
 	}
-	return access.some(RoleViewer, func(g *Grant) bool { return g.unlimited() || len(g.Prefixes) > 0 && g.admitsID(job.ID) })
+	return access.Some(admintype.RoleViewer, func(g *authz.Grant) bool { return g.Unlimited() || len(g.Prefixes) > 0 && g.AdmitsID(job.ID) })
 }

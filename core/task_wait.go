@@ -7,9 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
@@ -22,7 +25,7 @@ const (
 )
 
 // WaitTask waits until a task has an outcome, and returns that outcome. The id argument is the
-// task's job ID. A task that has failed or was cancelled causes no error, so check [Outcome.Kind].
+// task's job ID. A task that has failed or was cancelled causes no error, so check [jobtype.Outcome.Kind].
 // If a debounced task is enqueued again and again, WaitTask returns the first success that serves
 // the calls made before it.
 //
@@ -87,10 +90,10 @@ func (w *taskWait) poll(ctx context.Context) (Outcome, error) {
 		return Outcome{}, err
 	}
 	state, spec := step.DecodeRecord(&rec)
-	access := accessOf(ctx)
+	access := authz.Of(ctx)
 	switch {
-	case !access.admitsID(RoleViewer, w.id), spec != nil && !access.allowsJob(RoleViewer, &spec.Job):
-		return Outcome{}, forbidden(ctx, RoleViewer, "this job")
+	case !access.AdmitsID(admintype.RoleViewer, w.id), spec != nil && !access.AllowsJob(admintype.RoleViewer, &spec.Job):
+		return Outcome{}, authz.Forbidden(ctx, admintype.RoleViewer, "this job")
 	case spec == nil:
 		return w.missing(ctx, &rec)
 	case spec.Problem != nil:
@@ -102,7 +105,7 @@ func (w *taskWait) poll(ctx context.Context) (Outcome, error) {
 	if w.from == 0 {
 		w.from = max(1, min(spec.OneOff(), max(state.Last, state.Manual)+1))
 	}
-	serves := func(o step.RecentOutcome) bool { return o.Kind == step.Succeeded && o.Fire >= w.from }
+	serves := func(o step.RecentOutcome) bool { return o.Kind == Succeeded && o.Fire >= w.from }
 	switch success := slices.IndexFunc(state.Recent, serves); {
 	case state.Idle():
 		return w.outcome(ctx, spec, &state, len(state.Recent)-1)
@@ -110,14 +113,14 @@ func (w *taskWait) poll(ctx context.Context) (Outcome, error) {
 		return w.outcome(ctx, spec, &state, success)
 	case spec.MissesDeadline(s.clock.StoreTime()):
 		// The pods find a task deep in a backlog only slowly. The next poll reads the result.
-		return Outcome{}, s.request(WithAccess(ctx, fullAccess), &request{verb: "end", id: w.id, events: []step.Event{{Type: step.EventWake}}})
+		return Outcome{}, s.requests.Do(authz.With(ctx, authz.Full), &request.Request{Verb: "end", Id: w.id, Events: []step.Event{{Type: step.EventWake}}})
 	}
 	return Outcome{}, nil
 }
 
 // missing handles a task without a record. Cancelling a task that has waited long removes it at once.
 func (w *taskWait) missing(ctx context.Context, rec *Record) (Outcome, error) {
-	err := w.scheduler.missingJob(ctx, rec)
+	err := w.scheduler.requests.MissingJob(ctx, rec)
 	if w.from != 0 && errors.Is(err, ErrNotFound) && !errors.Is(err, ErrMigrating) {
 		return w.cancelled(), nil
 	}
@@ -135,7 +138,7 @@ func (w *taskWait) outcome(ctx context.Context, spec *jobdef.Spec, state *step.S
 	status := statusOf(0, spec, state, s.clock.StoreTime())
 	switch {
 	case i >= 0:
-		names, err := s.podNames(ctx)
+		names, err := s.requests.PodNames(ctx)
 		if err == nil {
 			err = s.addDetails(ctx, &status, state, spec)
 		}

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -43,20 +45,20 @@ func TestLostReplyKeepsTheAuditEntry(t *testing.T) {
 			return err
 		}
 		createToken := func() error {
-			_, err := s.CreateToken(ctx, core.Token{Name: "ci", Role: core.RoleViewer})
+			_, err := admin.New(s).CreateToken(ctx, admintype.Token{Name: "ci", Role: admintype.RoleViewer})
 			return err
 		}
 		for i, change := range []struct {
 			kind, did string
 			apply     func() error
 		}{
-			{core.AuditCalendar, "created", func() error { return putCalendar(20000) }},
-			{core.AuditCalendar, "edited", func() error { return putCalendar(20001) }},
-			{core.AuditCalendar, "deleted", func() error { return s.DeleteCalendar(ctx, "holidays") }},
-			{core.AuditToken, "created", createToken},
-			{core.AuditToken, "revoked", func() error { return s.RevokeToken(ctx, "ci") }},
-			{core.AuditMaintenance, "held", func() error { return s.Hold(ctx, core.Hold{Reason: "upgrade"}) }},
-			{core.AuditMaintenance, "resumed", func() error { return s.EndHold(ctx, "") }},
+			{admintype.AuditCalendar, "created", func() error { return putCalendar(20000) }},
+			{admintype.AuditCalendar, "edited", func() error { return putCalendar(20001) }},
+			{admintype.AuditCalendar, "deleted", func() error { return s.DeleteCalendar(ctx, "holidays") }},
+			{admintype.AuditToken, "created", createToken},
+			{admintype.AuditToken, "revoked", func() error { return admin.New(s).RevokeToken(ctx, "ci") }},
+			{admintype.AuditMaintenance, "held", func() error { return admin.New(s).Hold(ctx, admintype.Hold{Reason: "upgrade"}) }},
+			{admintype.AuditMaintenance, "resumed", func() error { return admin.New(s).EndHold(ctx, "") }},
 		} {
 			store.prefix = change.kind
 			store.armed.Store(true)
@@ -64,7 +66,7 @@ func TestLostReplyKeepsTheAuditEntry(t *testing.T) {
 				t.Fatalf("%s %s: error %v, reply lost: %t", change.kind, change.did, err, !store.armed.Load())
 			}
 			var log []string
-			for entry, err := range s.Audit(ctx, core.AuditQuery{}) {
+			for entry, err := range admin.New(s).Audit(ctx, admintype.AuditQuery{}) {
 				c.Must(err)
 				log = append(log, entry.Kind+" "+entry.Did)
 			}
@@ -94,16 +96,16 @@ func closingStore(store core.Store, prefix string) core.Store {
 // The record exists, so the audit log must show it although the call returns an error.
 func TestUnconfirmedCreationIsAudited(t *testing.T) {
 	for kind, create := range map[string]func(context.Context, *core.Scheduler) error{
-		core.AuditCalendar: func(ctx context.Context, s *core.Scheduler) error {
+		admintype.AuditCalendar: func(ctx context.Context, s *core.Scheduler) error {
 			_, err := s.PutCalendar(ctx, core.Calendar{Name: "holidays", Days: []core.DayOff{{Day: 20000}}})
 			return err
 		},
-		core.AuditToken: func(ctx context.Context, s *core.Scheduler) error {
-			_, err := s.CreateToken(ctx, core.Token{Name: "ci", Role: core.RoleViewer})
+		admintype.AuditToken: func(ctx context.Context, s *core.Scheduler) error {
+			_, err := admin.New(s).CreateToken(ctx, admintype.Token{Name: "ci", Role: admintype.RoleViewer})
 			return err
 		},
-		core.AuditMaintenance: func(ctx context.Context, s *core.Scheduler) error {
-			return s.Hold(ctx, core.Hold{Reason: "upgrade"})
+		admintype.AuditMaintenance: func(ctx context.Context, s *core.Scheduler) error {
+			return admin.New(s).Hold(ctx, admintype.Hold{Reason: "upgrade"})
 		},
 	} {
 		clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
@@ -114,7 +116,7 @@ func TestUnconfirmedCreationIsAudited(t *testing.T) {
 				t.Fatalf("%s: got the error %v, want ErrUncertain", kind, err)
 			}
 			var log []string
-			for entry, err := range s.Audit(ctx, core.AuditQuery{}) {
+			for entry, err := range admin.New(s).Audit(ctx, admintype.AuditQuery{}) {
 				c.Must(err)
 				log = append(log, entry.Kind)
 			}

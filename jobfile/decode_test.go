@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/testutil/fieldtest"
 )
 
@@ -36,8 +37,8 @@ func everyField() core.Job {
 		MaxRuns: 9, Revision: 12, Keep: -1, Queue: "gpu", Labels: map[string]string{"team": "web", "env": "yes"},
 		Description: "Sends the digest.\n", Runbook: "https://example.com/digest",
 		Params: []core.Param{
-			{Name: "n", Help: "How many", Type: core.ParamInteger, Pattern: `\d+`, Default: "1", Required: true},
-			{Name: "mode", Type: core.ParamChoice, Choices: []string{"no", "007"}},
+			{Name: "n", Help: "How many", Type: jobtype.ParamInteger, Pattern: `\d+`, Default: "1", Required: true},
+			{Name: "mode", Type: jobtype.ParamChoice, Choices: []string{"no", "007"}},
 		},
 	}
 }

@@ -85,7 +85,7 @@ func compare(stored, job *core.Job) (Change, error) {
 	return c, nil
 }
 
-// changedFields lists the fields in which two jobs differ, in the field order of core.Job. For
+// changedFields lists the fields in which two jobs differ, in the order of an export. For
 // labels and nested policies, it lists the individual subfields.
 func changedFields(a, b *core.Job) ([]string, error) {
 	na, err := jobNode(a)

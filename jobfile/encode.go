@@ -109,7 +109,7 @@ func (f *File) root(jobs []core.Job) (*node, error) {
 	return root, nil
 }
 
-// jobNode converts a job to a node, with the fields in the order in which core.Job declares them.
+// jobNode converts a job to a node, with the fields in the order of an export.
 func jobNode(job *core.Job) (*node, error) {
 	bare := *job
 	bare.Payload = core.Payload{}

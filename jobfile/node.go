@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 const (
@@ -91,7 +91,7 @@ func (n *node) describe() string {
 	return "nothing"
 }
 
-func shorten(s string) string { return cliptext.Excerpt(s, 60) }
+func shorten(s string) string { return textutil.Excerpt(s, 60) }
 
 // json returns the value as canonical JSON.
 func (n *node) json() []byte { return n.append(nil) }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 const paramsField = "params"
@@ -93,7 +94,7 @@ func (e *entry) param(n *node, path string) (p core.Param, ok bool) {
 func defaultAsText(value, paramType *node) *node {
 	switch {
 	case paramType == nil:
-	case value.kind == kindNumber && paramType.text == core.ParamInteger, value.kind == kindBool && paramType.text == core.ParamBoolean:
+	case value.kind == kindNumber && paramType.text == jobtype.ParamInteger, value.kind == kindBool && paramType.text == jobtype.ParamBoolean:
 		return &node{kind: kindText, line: value.line, text: value.text}
 	}
 	return value

@@ -4,24 +4,33 @@ import (
 	"encoding"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/jsontag"
-	"github.com/belfry-io/belfry/internal/base/spelling"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // A schema describes the fields of an object in a job file. It is derived from the Go type by
 // reflection, so it always matches that type.
 type schema struct {
-	names []string // in declaration order
+	names []string // in the order of an export
 	types map[string]reflect.Type
 	subs  map[string]*schema // schemas of nested objects, by field name
 }
 
 //nolint:gochecknoglobals // never modified after initialization
-var jobSchema = schemaOf(reflect.TypeFor[core.Job]())
+var jobSchema = schemaOf(reflect.TypeFor[core.Job]()).
+	move("timeout", "retry").move("jitter", "timeout").move("requires_within", "requires").move("retention", "keep")
+
+// move puts a field after the one that it belongs with. The stored format of a job has its durations last.
+func (s *schema) move(name, after string) *schema {
+	s.names = slices.DeleteFunc(s.names, func(other string) bool { return other == name })
+	s.names = slices.Insert(s.names, slices.Index(s.names, after)+1, name)
+	return s
+}
 
 func schemaOf(t reflect.Type) *schema {
 	s := &schema{types: make(map[string]reflect.Type), subs: make(map[string]*schema)}
@@ -92,7 +101,7 @@ func nearest(name string, known []string) string {
 	}
 	best, least := "", 1+max(1, len(name)/3)
 	for _, k := range known {
-		if d := spelling.Distance(foldName(name), foldName(k)); d < least {
+		if d := textutil.Distance(foldName(name), foldName(k)); d < least {
 			best, least = k, d
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/collector"
 	"github.com/belfry-io/belfry/internal/health"
@@ -20,8 +21,8 @@ type Collector struct {
 	handle
 
 	// JobLabel adds up to three series for each job, whose names start with "belfry_job_". Do not set it if
-	// there are many thousands of jobs. With more than [core.MaxSurvey] jobs, only the jobs in a
-	// [core.Survey] have these series.
+	// there are many thousands of jobs. With more than [admin.MaxSurvey] jobs, only the jobs in a
+	// [admin.Survey] have these series.
 	//
 	// The label that holds the job ID is named "belfry_job", because Prometheus reserves the name "job".
 	JobLabel bool
@@ -37,7 +38,7 @@ func New() *Collector { return &Collector{handle: collector.New()} }
 // Of connects the collector to the scheduler that supplies the cluster-wide gauges, and returns the collector.
 // A collector that you pass to web.Handler does not need this call.
 func (m *Collector) Of(s *core.Scheduler) *Collector {
-	reader := clusterwatch.NewReader(s, health.CheckOf(s.Store()))
+	reader := clusterwatch.NewReader(admin.New(s), health.CheckOf(s.Store()))
 	read := func(ctx context.Context) (*collector.Snapshot, error) { return readSnapshot(ctx, reader) }
 	collector.Of(m).Connect(reader, clusterwatch.NewCache(read, clusterwatch.ReuseTime).Get)
 	return m
@@ -45,7 +46,7 @@ func (m *Collector) Of(s *core.Scheduler) *Collector {
 
 func readSnapshot(ctx context.Context, reader *clusterwatch.Reader) (*collector.Snapshot, error) {
 	began := time.Now()
-	survey, err := reader.Survey(ctx, core.SurveyQuery{})
+	survey, err := reader.Survey(ctx, admin.SurveyQuery{})
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -35,7 +37,7 @@ func newScene(t *testing.T, labels map[string]string) *scene {
 	return x
 }
 
-func snapshotOf(v *core.Survey) *snapshot { return &snapshot{Cluster: health.NewCluster(v)} }
+func snapshotOf(v *admin.Survey) *snapshot { return &snapshot{Cluster: health.NewCluster(v)} }
 
 func (x *scene) check() {
 	if x.job.Paused != nil || x.job.SuccessTimer.IsZero() {
@@ -48,7 +50,7 @@ func (x *scene) check() {
 	if x.job.Paused == nil {
 		x.job.Next = x.now.Add(time.Hour)
 	}
-	for _, n := range x.m.evaluate(snapshotOf(&core.Survey{Now: x.now, Pods: x.pods, Jobs: []core.JobStatus{x.job}})) {
+	for _, n := range x.m.evaluate(snapshotOf(&admin.Survey{Now: x.now, Pods: x.pods, Jobs: []core.JobStatus{x.job}})) {
 		x.reported = append(x.reported, n.Kind)
 	}
 }
@@ -68,8 +70,8 @@ func (x *scene) ran(kind core.OutcomeKind) {
 	case kind == core.Succeeded:
 		x.job.FailureStreak = nil
 	case explain.Bad(kind) && x.job.PodFailure == nil:
-		before := cmp.Or(x.job.FailureStreak, &core.FailureStreak{Since: o.Fire})
-		x.job.FailureStreak = &core.FailureStreak{Times: before.Times + 1, Since: before.Since}
+		before := cmp.Or(x.job.FailureStreak, &jobtype.FailureStreak{Since: o.Fire})
+		x.job.FailureStreak = &jobtype.FailureStreak{Times: before.Times + 1, Since: before.Since}
 	}
 	if kind == core.Succeeded && x.job.PodFailure == nil {
 		x.job.SuccessTimer = o.Ended
@@ -177,11 +179,11 @@ func TestNotSucceededFor25Hours(t *testing.T) {
 
 func TestEveryFailingJobIsTracked(t *testing.T) {
 	t.Parallel()
-	x := snapshotOf(&core.Survey{Now: time.Now()})
+	x := snapshotOf(&admin.Survey{Now: time.Now()})
 	for i := range 12_000 {
 		id := strconv.Itoa(i)
 		o := core.Outcome{Job: id, Fire: x.Now, Kind: core.Failed, Ended: x.Now}
-		x.Jobs = append(x.Jobs, core.JobStatus{ID: id, Schedule: core.Every(time.Hour), Recent: []core.Outcome{o}, FailureStreak: &core.FailureStreak{Times: 1}})
+		x.Jobs = append(x.Jobs, core.JobStatus{ID: id, Schedule: core.Every(time.Hour), Recent: []core.Outcome{o}, FailureStreak: &jobtype.FailureStreak{Times: 1}})
 	}
 	var m state
 	for _, want := range []int{len(x.Jobs), 0} {
@@ -277,7 +279,7 @@ func TestFailureOnOnePodIsNotRecovered(t *testing.T) {
 	t.Parallel()
 	x := newScene(t, map[string]string{LabelWithin: "5m"})
 	x.job.EveryPod = core.AllPods
-	x.job.PodFailure = &core.PodFailure{Latest: core.Outcome{Kind: core.Failed, Pod: "b", Ended: x.now}, Since: x.now, Times: 1}
+	x.job.PodFailure = &jobtype.PodFailure{Latest: core.Outcome{Kind: core.Failed, Pod: "b", Ended: x.now}, Since: x.now, Times: 1}
 	for range 7 {
 		x.ran(core.Succeeded)
 	}

@@ -47,7 +47,7 @@ func (n *Notifier) scanBacklog(ctx context.Context, m *state, found []summary, x
 	alert := m.Summaries[s.Job]
 	alert.Scan.At = x.Now
 	for _, state := range alert.Scan.dueStates(&s, x.Now) {
-		tasks, err := alert.Scan.next(ctx, n.s, core.TaskFilter{Queue: alert.Queue, Handler: s.backlog.Task.Handler, State: state})
+		tasks, err := alert.Scan.next(ctx, n.s.Scheduler, core.TaskFilter{Queue: alert.Queue, Handler: s.backlog.Task.Handler, State: state})
 		if err != nil {
 			return fmt.Errorf("cannot check the tasks of %s: %w", s.Job, err)
 		}

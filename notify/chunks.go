@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
 // A state that is too large for one record is stored in immutable chunks. The chunks are written
 // first. The compare-and-set of the state record, which lists them, then commits the whole state.
 
-const chunkPrefix = notifykey.StateKey + "/chunk/"
+const chunkPrefix = admintype.NotifierKey + "/chunk/"
 
 // chunksOf returns the key prefix of chunks that were written to replace the given version of the
 // state record. The prefixes sort by version.
@@ -63,7 +63,7 @@ func (n *Notifier) chunksLost(ctx context.Context, m *state) bool {
 	if !ctxtime.Sleep(ctx, staleReads) {
 		return false
 	}
-	recs, err := n.store.Get(ctx, core.GetQuery{Keys: []string{notifykey.StateKey}})
+	recs, err := n.store.Get(ctx, core.GetQuery{Keys: []string{admintype.NotifierKey}})
 	return err == nil && recs[0].Version == m.record.Version && errors.Is(n.readChunks(ctx, &state{Chunks: m.Chunks}), errChunkMissing)
 }
 

@@ -40,7 +40,7 @@ type Receiver struct {
 	Labels map[string]string `yaml:"labels"`
 
 	// Prefixes limits the receiver to the jobs and tasks whose IDs start with one of these prefixes,
-	// and Queues limits it to those in one of these queues. Both mean the same as in a [core.Grant].
+	// and Queues limits it to those in one of these queues. Both mean the same as in a [admintype.Grant].
 	// A job must pass all of the filters that are set.
 	Prefixes []string `yaml:"prefixes"`
 	Queues   []string `yaml:"queues"`

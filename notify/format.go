@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 const (
@@ -72,7 +72,7 @@ func (r *Receiver) message(notices []Notice, more int) *Message {
 	m.Notices = notices // as data, they stay unchanged
 	m.ID = m.idFor(r.Name)
 	if f.maxText > 0 {
-		m.Text = cliptext.To(f.text(notices, more), f.maxText)
+		m.Text = textutil.Clip(f.text(notices, more), f.maxText)
 	}
 	return m
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/transfer"
 )
 
 func TestHandlerGetsTheNoticesOfAJobInOrder(t *testing.T) {
@@ -77,7 +78,7 @@ func TestHandlerGetsNoticesInOrderDuringAMigration(t *testing.T) {
 
 		migrated := make(chan error, 1)
 		go func() {
-			_, err := from.s.MigrateTo(t.Context(), to.s, core.MigrateOptions{})
+			_, err := transfer.Migrate(t.Context(), from.s.Store(), to.s.Store(), core.MigrateOptions{})
 			migrated <- err
 		}()
 		time.Sleep(checkInterval)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // These limits bound the periods of holds that the state remembers.
@@ -22,18 +22,18 @@ func (m *state) trackHolds(x *snapshot) {
 	for i := range x.Holds {
 		h := &x.Holds[i]
 		// The store may have forgotten the end of the hold by the next check, so assume that it lasts until then.
-		m.putHold(core.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: x.Now.Add(checkInterval)})
+		m.putHold(admintype.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: x.Now.Add(checkInterval)})
 	}
 
-	m.Holds = slices.DeleteFunc(m.Holds, func(p core.HoldPeriod) bool { return x.Now.Sub(p.To) > holdMemory })
-	slices.SortFunc(m.Holds, func(a, b core.HoldPeriod) int { return b.To.Compare(a.To) })
+	m.Holds = slices.DeleteFunc(m.Holds, func(p admintype.HoldPeriod) bool { return x.Now.Sub(p.To) > holdMemory })
+	slices.SortFunc(m.Holds, func(a, b admintype.HoldPeriod) int { return b.To.Compare(a.To) })
 	m.Holds = m.Holds[:min(len(m.Holds), maxHoldPeriods)]
-	slices.SortFunc(m.Holds, func(a, b core.HoldPeriod) int { return a.From.Compare(b.From) })
+	slices.SortFunc(m.Holds, func(a, b admintype.HoldPeriod) int { return a.From.Compare(b.From) })
 	x.PastHolds = m.Holds
 }
 
 // putHold adds a period, or updates its end if it is known.
-func (m *state) putHold(period core.HoldPeriod) {
+func (m *state) putHold(period admintype.HoldPeriod) {
 	for i := range m.Holds {
 		known := &m.Holds[i]
 		if known.Queue == period.Queue && known.Strict == period.Strict && known.From.Equal(period.From) {

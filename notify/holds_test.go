@@ -8,6 +8,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -38,7 +40,7 @@ func TestNotificationsContinueDuringAHold(t *testing.T) {
 		r.must(err)
 		<-time.After(30 * time.Second)
 
-		r.must(r.s.Hold(t.Context(), core.Hold{Reason: "upgrade"}))
+		r.must(admin.New(r.s).Hold(t.Context(), admintype.Hold{Reason: "upgrade"}))
 		<-time.After(2 * time.Second)
 		r.must(r.s.Put(t.Context(), core.Job{ID: "unserved", Handler: "stopped", Schedule: core.Every(time.Second)}))
 		_, err = r.s.Enqueue(t.Context(), core.Task{Handler: "bad"})
@@ -49,7 +51,7 @@ func TestNotificationsContinueDuringAHold(t *testing.T) {
 		}
 
 		r.must(r.s.Delete(t.Context(), "unserved"))
-		r.must(r.s.EndHold(t.Context(), ""))
+		r.must(admin.New(r.s).EndHold(t.Context(), ""))
 		<-time.After(3 * time.Minute)
 		if len(pages) > 0 {
 			t.Errorf("the end of the hold caused the page %q", <-pages)
@@ -65,9 +67,9 @@ func TestHoldResolvesNoAlert(t *testing.T) {
 		_, err := r.s.Enqueue(t.Context(), core.Task{Handler: "missing"})
 		r.must(err)
 		r.wantChecks(8, "job unserved", "missing~* (queue default) unserved")
-		r.must(r.s.Hold(t.Context(), core.Hold{Reason: "upgrade"}))
+		r.must(admin.New(r.s).Hold(t.Context(), admintype.Hold{Reason: "upgrade"}))
 		r.wantChecks(8)
-		r.must(r.s.EndHold(t.Context(), ""))
+		r.must(admin.New(r.s).EndHold(t.Context(), ""))
 		r.wantChecks(8)
 	})
 }
@@ -81,11 +83,11 @@ func TestHoldOnlyPostponesTheSuccessDeadline(t *testing.T) {
 			r.must(r.s.Put(t.Context(), job))
 		}
 		r.wantChecks(8) // two minutes
-		r.must(r.s.Hold(t.Context(), core.Hold{Queue: core.DefaultQueue, Reason: "upgrade"}))
+		r.must(admin.New(r.s).Hold(t.Context(), admintype.Hold{Queue: core.DefaultQueue, Reason: "upgrade"}))
 		r.wantChecks(8, "other silent")
-		r.must(r.s.Hold(t.Context(), core.Hold{Queue: core.DefaultQueue, Reason: "extended"}))
+		r.must(admin.New(r.s).Hold(t.Context(), admintype.Hold{Queue: core.DefaultQueue, Reason: "extended"}))
 		r.wantChecks(8)
-		r.must(r.s.EndHold(t.Context(), core.DefaultQueue))
+		r.must(admin.New(r.s).EndHold(t.Context(), core.DefaultQueue))
 		r.wantChecks(5)
 		r.wantChecks(1, "default silent")
 	})
@@ -95,11 +97,11 @@ func TestHoldOnlyPostponesTheSuccessDeadline(t *testing.T) {
 // minutes is reached after 7. No check runs during a strict hold.
 func TestHeavy_TimeUnderAllHoldsIsSubtracted(t *testing.T) {
 	t.Parallel()
-	fleet := core.Hold{Reason: "upgrade"}
-	queue := core.Hold{Reason: "upgrade", Queue: core.DefaultQueue}
-	strict := core.Hold{Reason: "upgrade", Strict: true}
-	hold := func(r *rig, h core.Hold) { r.must(r.s.Hold(r.t.Context(), h)) }
-	resume := func(r *rig, h core.Hold) { r.must(r.s.EndHold(r.t.Context(), h.Queue)) }
+	fleet := admintype.Hold{Reason: "upgrade"}
+	queue := admintype.Hold{Reason: "upgrade", Queue: core.DefaultQueue}
+	strict := admintype.Hold{Reason: "upgrade", Strict: true}
+	hold := func(r *rig, h admintype.Hold) { r.must(admin.New(r.s).Hold(r.t.Context(), h)) }
+	resume := func(r *rig, h admintype.Hold) { r.must(admin.New(r.s).EndHold(r.t.Context(), h.Queue)) }
 	for name, maintain := range map[string]func(*rig){
 		"a strict hold is replaced": func(r *rig) {
 			hold(r, strict)
@@ -114,7 +116,7 @@ func TestHeavy_TimeUnderAllHoldsIsSubtracted(t *testing.T) {
 			resume(r, strict)
 		},
 		"a strict hold expires": func(r *rig) {
-			hold(r, core.Hold{Reason: "upgrade", Strict: true, Until: time.Now().Add(4 * time.Minute)})
+			hold(r, admintype.Hold{Reason: "upgrade", Strict: true, Until: time.Now().Add(4 * time.Minute)})
 			<-time.After(4 * time.Minute)
 		},
 		"a second hold": func(r *rig) {
@@ -158,11 +160,11 @@ func TestHoldPeriodsAreBounded(t *testing.T) {
 	now := begin
 	for i := range maxHoldPeriods + 1 {
 		now = now.Add(time.Hour)
-		period := core.HoldPeriod{From: now.Add(-time.Minute), To: now, Strict: i == maxHoldPeriods}
-		m.trackHolds(snapshotOf(&core.Survey{Now: now, PastHolds: []core.HoldPeriod{period}}))
+		period := admintype.HoldPeriod{From: now.Add(-time.Minute), To: now, Strict: i == maxHoldPeriods}
+		m.trackHolds(snapshotOf(&admin.Survey{Now: now, PastHolds: []admintype.HoldPeriod{period}}))
 	}
 	for id, want := range map[string]time.Duration{"job": maxHoldPeriods * time.Minute, "belfry:heartbeat": time.Minute} {
-		x := snapshotOf(&core.Survey{Now: now})
+		x := snapshotOf(&admin.Survey{Now: now})
 		m.trackHolds(x)
 		for late, problems := range map[time.Duration]int{0: 0, time.Second: 1} {
 			labels := map[string]string{LabelWithin: (now.Sub(begin) - want - late).String()}
@@ -171,7 +173,7 @@ func TestHoldPeriodsAreBounded(t *testing.T) {
 			}
 		}
 	}
-	m.trackHolds(snapshotOf(&core.Survey{Now: now.Add(holdMemory + time.Second)}))
+	m.trackHolds(snapshotOf(&admin.Survey{Now: now.Add(holdMemory + time.Second)}))
 	if len(m.Holds) > 0 {
 		t.Errorf("%d periods have not expired", len(m.Holds))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
+	"github.com/belfry-io/belfry/transfer"
 )
 
 const pagerDuty = `[{type: pagerduty, url: $WEB/pagerduty, routing_key: $KEY}]`
@@ -104,7 +105,7 @@ func TestIncidentIsResolvedAfterAMigration(t *testing.T) {
 		from.fail(1, 0)
 		from.run("")
 		f.wantOpen(from.clusterID() + "/job-1")
-		_, err := from.s.MigrateTo(t.Context(), to.s, core.MigrateOptions{})
+		_, err := transfer.Migrate(t.Context(), from.s.Store(), to.s.Store(), core.MigrateOptions{})
 		to.must(err)
 		<-time.After(time.Minute)
 		to.must(to.s.Delete(t.Context(), "job-1"))
@@ -123,7 +124,7 @@ func TestNotifierIgnoresAStateThatHasMoved(t *testing.T) {
 		m.push("1", []Notice{{Job: "a", Kind: Failing}, {Job: "b", Kind: Failing}})
 		from.must(from.n.save(t.Context(), m))
 		from.must(from.n.saveProgress(t.Context(), m, "1", 1)) // the migration interrupts a delivery
-		_, err = from.s.MigrateTo(t.Context(), to.s, core.MigrateOptions{})
+		_, err = transfer.Migrate(t.Context(), from.s.Store(), to.s.Store(), core.MigrateOptions{})
 		from.must(err)
 
 		from.run("")

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -56,15 +59,15 @@ func TestHeavy_RepeatedlyMissedWindowDoesNotFlap(t *testing.T) {
 func TestBlockedJoinDuringMaintenance(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	jobs := []core.JobStatus{{ID: "report", Join: &core.JoinStatus{Missing: []string{"gone"}}}}
+	jobs := []core.JobStatus{{ID: "report", Join: &jobtype.JoinStatus{Missing: []string{"gone"}}}}
 	for name, c := range map[string]struct {
-		core.Survey
+		admin.Survey
 
 		notices int
 	}{
-		"normal":    {core.Survey{}, 1},
-		"hold":      {core.Survey{Maintenance: &core.Maintenance{Holds: []core.Hold{{Since: now}}}}, 0},
-		"migration": {core.Survey{Migration: &core.Migration{}}, 0},
+		"normal":    {admin.Survey{}, 1},
+		"hold":      {admin.Survey{Maintenance: &admin.Maintenance{Holds: []admintype.Hold{{Since: now}}}}, 0},
+		"migration": {admin.Survey{Migration: &admintype.Migration{}}, 0},
 	} {
 		x := snapshotOf(&c.Survey)
 		x.Jobs = jobs

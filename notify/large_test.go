@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
@@ -26,7 +28,7 @@ func (r *rig) putUsers(from, to int, job core.Job) {
 		jobs = append(jobs, job)
 	}
 	r.must(r.s.Put(r.t.Context(), jobs...))
-	_, err := r.s.Survey(r.t.Context(), core.SurveyQuery{})
+	_, err := admin.New(r.s).Survey(r.t.Context(), admin.SurveyQuery{})
 	r.must(err)
 	<-time.After(20 * time.Second)
 }
@@ -82,7 +84,7 @@ func TestRelease_LargeStore(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Receiver{URL: "http://all"})
 		broken := r.startFlaky()
-		r.putUsers(0, core.MaxSurvey+1, core.Job{Handler: "flaky"})
+		r.putUsers(0, admin.MaxSurvey+1, core.Job{Handler: "flaky"})
 		r.wantChecks(1)
 		broken.Store(true)
 		r.runUsers(9500, 9502)
@@ -107,7 +109,7 @@ func TestRelease_MoreFailuresThanASurveyHolds(t *testing.T) {
 		const n = 2*includeJobs + 1
 		r := newRig(t, Receiver{URL: "http://all"})
 		broken := r.startFlaky()
-		r.putUsers(0, core.MaxSurvey+1, core.Job{Handler: "flaky"})
+		r.putUsers(0, admin.MaxSurvey+1, core.Job{Handler: "flaky"})
 		r.wantChecks(1)
 		for _, kind := range []string{Failing, Recovered} {
 			broken.Store(kind == Failing)
@@ -124,12 +126,12 @@ func TestRelease_MoreFailuresThanASurveyHolds(t *testing.T) {
 func TestFullStateIsReported(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	x := &snapshot{Cluster: health.NewCluster(&core.Survey{Now: now}), subset: &subset{read: map[string]bool{}, found: map[string]summary{}, untracked: map[string]bool{}}}
+	x := &snapshot{Cluster: health.NewCluster(&admin.Survey{Now: now}), subset: &subset{read: map[string]bool{}, found: map[string]summary{}, untracked: map[string]bool{}}}
 	for i := range maxTracked + 1 {
 		id := userID(i)
 		x.Jobs = append(x.Jobs, core.JobStatus{
 			ID: id, Labels: map[string]string{LabelWithin: "1h"},
-			Recent: []core.Outcome{{Job: id, Kind: core.Failed, Ended: now}}, FailureStreak: &core.FailureStreak{Times: 1},
+			Recent: []core.Outcome{{Job: id, Kind: core.Failed, Ended: now}}, FailureStreak: &jobtype.FailureStreak{Times: 1},
 		})
 	}
 	m := &state{}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/notifykey"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -159,7 +159,7 @@ func TestHeavy_NoticesExceedRecordAndPayload(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		r.wantAll("hook")
 		r.wantAll("page")
-		if recs, err := r.store.List(t.Context(), core.ListQuery{Prefix: notifykey.StateKey, Limit: 10}); err != nil || len(recs) != 1 {
+		if recs, err := r.store.List(t.Context(), core.ListQuery{Prefix: admintype.NotifierKey, Limit: 10}); err != nil || len(recs) != 1 {
 			t.Errorf("%d records remain, want 1: %v", len(recs), err)
 		}
 	})

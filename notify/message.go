@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
-	"github.com/belfry-io/belfry/internal/base/tracelabel"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -62,7 +63,7 @@ type Notice struct {
 	// failed jobs of a check have it.
 	Output string `json:"output,omitempty"`
 
-	// Description is the start of [core.Job.Description] on one line, and Runbook is [core.Job.Runbook].
+	// Description is the start of [jobtype.Job.Description] on one line, and Runbook is [jobtype.Job.Runbook].
 	// They are empty in a recovery.
 	Description string `json:"description,omitempty"`
 	Runbook     string `json:"runbook,omitempty"`
@@ -98,7 +99,7 @@ func noticeOf(j *core.JobStatus, t *condition, now time.Time) Notice {
 	n.Times, n.AtLeast = t.Times, t.AtLeast
 	n.routeBy(&j.Job)
 	if t.kind != Recovered {
-		n.Description = cliptext.To(strings.Join(strings.Fields(j.Description), " "), maxDescription)
+		n.Description = textutil.Clip(strings.Join(strings.Fields(j.Description), " "), maxDescription)
 		n.Runbook = j.Runbook
 	}
 	return n
@@ -112,7 +113,9 @@ func noticeOfProblem(p *health.Problem) Notice {
 }
 
 // routeBy makes the receivers' filters apply to the given job or task.
-func (n *Notice) routeBy(j *core.Job) { n.Labels, n.about = tracelabel.Without(j.Labels), subjectOf(j) }
+func (n *Notice) routeBy(j *core.Job) {
+	n.Labels, n.about = jobfield.WithoutTrace(j.Labels), subjectOf(j)
+}
 
 // endOfOutput returns the value of [Notice.Output]. The cause already has the last line. o may be nil.
 func endOfOutput(o *core.Outcome) string {
@@ -124,7 +127,7 @@ func endOfOutput(o *core.Outcome) string {
 		return ""
 	}
 	for i := range lines {
-		lines[i] = cliptext.To(lines[i], maxOutputBytes/3)
+		lines[i] = textutil.Clip(lines[i], maxOutputBytes/3)
 	}
 	for len(strings.Join(lines, "\n")) > maxOutputBytes {
 		lines = lines[1:]
@@ -157,7 +160,7 @@ func (n *Notice) line() string {
 		text += " " + wordings()[i].one
 	}
 	if n.Times > 1 {
-		text += " " + explain.InARow(core.FailureStreak{Times: n.Times, AtLeast: n.AtLeast})
+		text += " " + explain.InARow(jobtype.FailureStreak{Times: n.Times, AtLeast: n.AtLeast})
 	}
 	if n.Problem != "" {
 		text += ": " + n.Problem

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/base/httponce"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -41,7 +43,7 @@ func Job() core.Job {
 // A Notifier checks jobs and notifies receivers of failures and recoveries.
 type Notifier struct {
 	store  core.Store
-	s      *core.Scheduler
+	s      *admin.Client
 	config Config
 	client *http.Client
 }
@@ -50,7 +52,7 @@ type Notifier struct {
 // same store. New returns an error if the configuration is invalid, and logs each of
 // [Config.Warnings] to [Config.Logger].
 func New(store core.Store, s *core.Scheduler, config *Config) (*Notifier, error) {
-	n := &Notifier{store: store, s: s, config: *config, client: &http.Client{
+	n := &Notifier{store: store, s: admin.New(s), config: *config, client: &http.Client{
 		Timeout:   sendTimeout,
 		Transport: httponce.Transport(),
 		// Do not follow redirects. A redirected POST loses its body but would still count as
@@ -91,7 +93,7 @@ func (n *Notifier) check(ctx context.Context, inUse *state) (*state, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case migration != nil && migration.Role == core.MigrationSource: // the state moves first, and this job follows within seconds
+	case migration != nil && migration.Role == admintype.MigrationSource: // the state moves first, and this job follows within seconds
 		return nil, errTakenOver
 	case loadErr != nil:
 		return nil, loadErr

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A subject is the job or task by which a notice is routed.
@@ -33,14 +35,14 @@ func (r *Receiver) coversQueue(queue string) bool {
 	return len(r.Queues) == 0 || slices.Contains(r.Queues, queue)
 }
 
-// matches reports whether a job passes all filters of the receiver. It asks a [core.Grant], so that
+// matches reports whether a job passes all filters of the receiver. It asks a [admintype.Grant], so that
 // a team's receiver and its token cover the same jobs.
 func (r *Receiver) matches(job subject, labels map[string]string) bool {
 	if job.id == "" && len(r.Prefixes) > 0 || job.queue == "" && len(r.Queues) > 0 {
 		return false
 	}
-	scope := core.Access{{Role: core.RoleViewer, Prefixes: r.Prefixes, Queues: r.Queues}}
-	return hasLabels(labels, r.Labels) && scope.AllowsJob(core.RoleViewer, &core.Job{ID: job.id, Queue: job.queue})
+	scope := admin.Access{{Role: admintype.RoleViewer, Prefixes: r.Prefixes, Queues: r.Queues}}
+	return hasLabels(labels, r.Labels) && scope.AllowsJob(admintype.RoleViewer, &core.Job{ID: job.id, Queue: job.queue})
 }
 
 // hasLabels reports whether job contains all of the wanted labels.

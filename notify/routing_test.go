@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/tracelabel"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -22,7 +24,7 @@ func (r *rig) wantRouted(want map[string][]string) {
 		var got []string
 		for _, n := range r.got[host] {
 			got = append(got, fmt.Sprint(n.Job, " ", n.Kind, " ", n.Tasks))
-			if _, ok := n.Labels[tracelabel.Parent]; ok {
+			if _, ok := n.Labels[jobfield.TraceParentLabel]; ok {
 				r.t.Errorf("the notice about %s has the labels %v", n.Job, n.Labels)
 			}
 		}
@@ -52,7 +54,7 @@ func TestRoutingByPrefixAndQueue(t *testing.T) {
 			must(nil, r.s.Put(t.Context(), core.Job{ID: id, Handler: "bad", Schedule: core.Manual()}))
 			must(r.s.RunNow(t.Context(), id))
 		}
-		traced := map[string]string{tracelabel.Parent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"}
+		traced := map[string]string{jobfield.TraceParentLabel: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"}
 		for _, task := range []core.Task{
 			{ID: "billing/1", Labels: traced},
 			{ID: "shop/1"},
@@ -125,9 +127,9 @@ func TestRecoveryGoesOnlyToTheReceiversOfTheFailure(t *testing.T) {
 			Recent: []core.Outcome{{Job: "j", Kind: kind, Ended: now}},
 		}
 		if kind == core.Failed {
-			job.FailureStreak = &core.FailureStreak{Times: 1}
+			job.FailureStreak = &jobtype.FailureStreak{Times: 1}
 		}
-		n.enqueue(&m, m.evaluate(snapshotOf(&core.Survey{Now: now, Jobs: []core.JobStatus{job}})))
+		n.enqueue(&m, m.evaluate(snapshotOf(&admin.Survey{Now: now, Jobs: []core.JobStatus{job}})))
 	}
 	check("old", core.Failed)
 	check("new", core.Succeeded)
@@ -138,7 +140,7 @@ func TestRecoveryGoesOnlyToTheReceiversOfTheFailure(t *testing.T) {
 
 func TestDeadVoterIsOneNoticeForTheOperators(t *testing.T) {
 	t.Parallel()
-	x := snapshotOf(&core.Survey{})
+	x := snapshotOf(&admin.Survey{})
 	x.Store.Findings = []core.Finding{
 		{Topic: core.TopicMembers, Setting: "member b", Problem: "unreachable"},
 		{Topic: core.TopicMembers, Setting: "voters", Problem: "2 of 3", Severe: true},

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/base/httponce"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
-	"github.com/belfry-io/belfry/internal/base/notifykey"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -127,7 +127,7 @@ func (n *Notifier) submitToHandler(ctx context.Context, r *Receiver, m *Message,
 	job := core.Job{
 		ID: r.deliveryID(m), Handler: r.Handler, Payload: core.Bytes(body), Schedule: core.At(now.Add(time.Second)),
 		Retry: core.Retry{Max: 20}, Recover: core.RecoverRerun, Timeout: cmp.Or(r.Timeout, handlerTimeout),
-		Labels: map[string]string{LabelNotify: off, notifykey.ReceiverLabel: cliptext.To(r.Name, jobsyntax.MaxLabelBytes)},
+		Labels: map[string]string{LabelNotify: off, admintype.ReceiverLabel: textutil.Clip(r.Name, jobfield.MaxLabelBytes)},
 	}
 	err = n.s.Create(ctx, job)
 	if errors.Is(err, core.ErrInvalid) {

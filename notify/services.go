@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 const (
@@ -86,7 +86,7 @@ func ntfyBody(_ *Receiver, m *Message) ([]byte, error) { return []byte(m.Text), 
 
 func prepareNtfy(req *http.Request, m *Message) {
 	req.Header.Set("Content-Type", "text/plain; charset=utf-8")
-	req.Header.Set("X-Title", mime.BEncoding.Encode("UTF-8", cliptext.To(m.Title, maxNtfyTitle)))
+	req.Header.Set("X-Title", mime.BEncoding.Encode("UTF-8", textutil.Clip(m.Title, maxNtfyTitle)))
 }
 
 // pagerDutyBody returns an Events API v2 event.

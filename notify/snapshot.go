@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
 // These limits bound what one check reads in addition to the survey, if the store has more than
-// [core.MaxSurvey] jobs.
+// [admin.MaxSurvey] jobs.
 const (
 	scanJobs    = 3000 // jobs of the rolling scan
 	includeJobs = 1000 // jobs with an alert, jobs with an expired timer, and jobs that have just failed; each
@@ -53,7 +54,7 @@ func (n *Notifier) readSnapshot(ctx context.Context, m *state) (*snapshot, error
 		return nil, err
 	}
 	include := m.watchedJobs(failed)
-	v, err := n.s.Survey(ctx, core.SurveyQuery{Include: include})
+	v, err := n.s.Survey(ctx, admin.SurveyQuery{Include: include})
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +129,7 @@ func (m *state) watchedJobs(failed []string) []string {
 		}
 	}
 	for _, id := range failed {
-		if len(fresh) < includeJobs && !m.Alerts[id].open() && !strings.Contains(id, jobsyntax.TaskMark) {
+		if len(fresh) < includeJobs && !m.Alerts[id].open() && !strings.Contains(id, jobfield.TaskMark) {
 			fresh = append(fresh, id)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
-	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
 // These are the formats of the state record. A pod never overwrites a record in a newer format.
@@ -30,7 +30,7 @@ type state struct {
 	Successes map[string]success       `json:"successes,omitempty"` // by job
 	Tasks     taskAlerts               `json:"tasks,omitempty"`
 	Summaries map[string]*summaryAlert `json:"summaries,omitempty"` // by name
-	Holds     []core.HoldPeriod        `json:"held,omitempty"`      // sorted by From
+	Holds     []admintype.HoldPeriod   `json:"held,omitempty"`      // sorted by From
 	Incidents incidentNames            `json:"incidents,omitzero"`
 	Scan      scanState                `json:"scan,omitzero"`
 	TaskPass  *taskPass                `json:"task_pass,omitempty"` // set while the failed tasks take several checks to read
@@ -54,11 +54,11 @@ type progress map[string]int
 
 // load reads the state from the store.
 func (n *Notifier) load(ctx context.Context) (*state, error) {
-	recs, err := n.store.Get(ctx, core.GetQuery{Keys: []string{notifykey.StateKey}, Spec: true})
+	recs, err := n.store.Get(ctx, core.GetQuery{Keys: []string{admintype.NotifierKey}, Spec: true})
 	if err != nil {
 		return nil, fmt.Errorf("read notification state: %w", err)
 	}
-	m := &state{Format: formatInline, record: core.Record{Key: notifykey.StateKey, Version: recs[0].Version}}
+	m := &state{Format: formatInline, record: core.Record{Key: admintype.NotifierKey, Version: recs[0].Version}}
 	if m.record.Version == 0 {
 		return m, nil
 	}
@@ -92,7 +92,7 @@ func (n *Notifier) save(ctx context.Context, m *state) error {
 		}
 	}
 	if err == nil {
-		err = n.write(ctx, m, core.Record{Key: notifykey.StateKey, Spec: data})
+		err = n.write(ctx, m, core.Record{Key: admintype.NotifierKey, Spec: data})
 	}
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (n *Notifier) saveProgress(ctx context.Context, m *state, receiver string, 
 	if err != nil {
 		return err
 	}
-	return n.write(ctx, m, core.Record{Key: notifykey.StateKey, State: data})
+	return n.write(ctx, m, core.Record{Key: admintype.NotifierKey, State: data})
 }
 
 // write replaces the state record using compare-and-set.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestNoticeCountsFailuresBeyondTheHistory(t *testing.T) {
@@ -23,8 +25,8 @@ func TestNoticeMarksALowerBound(t *testing.T) {
 	t.Parallel()
 	x := newScene(t, nil)
 	x.ran(core.Failed)
-	x.job.FailureStreak = &core.FailureStreak{Times: 2, AtLeast: true}
-	notices := new(state).evaluate(snapshotOf(&core.Survey{Now: x.now, Pods: x.pods, Jobs: []core.JobStatus{x.job}}))
+	x.job.FailureStreak = &jobtype.FailureStreak{Times: 2, AtLeast: true}
+	notices := new(state).evaluate(snapshotOf(&admin.Survey{Now: x.now, Pods: x.pods, Jobs: []core.JobStatus{x.job}}))
 	if len(notices) != 1 || notices[0].line() != "backup failed at least 2 times in a row: the run failed" {
 		t.Errorf("got %+v", notices)
 	}

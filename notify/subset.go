@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -14,7 +15,7 @@ import (
 const (
 	// maxTracked limits the alerts and the timers in the state of a large store. Only failing and
 	// silent jobs may use the second half of the alerts, so that a backlog cannot crowd them out.
-	maxTracked = core.MaxSurvey
+	maxTracked = admin.MaxSurvey
 
 	// maxSingleUnserved is the largest number of unserved jobs with the same queue and handler that
 	// are reported one by one.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -130,7 +131,7 @@ func (a *summaryAlert) update(s *summary, now time.Time) bool {
 // freezes reports whether a migration, a hold or a blocked store keeps a summary with the given kind of
 // notice and queue from being opened or resolved. Work is then expected to be missing or to wait.
 func (x *snapshot) freezes(kind, queue string) bool {
-	stopped := x.Store.BlocksPods() || slices.ContainsFunc(x.Holds, func(h core.Hold) bool { return h.Covers(queue) })
+	stopped := x.Store.BlocksPods() || slices.ContainsFunc(x.Holds, func(h admintype.Hold) bool { return h.Covers(queue) })
 	return x.Migrating && kind != Degraded || stopped && (kind == Overdue || kind == Unserved)
 }
 

@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
-	"github.com/belfry-io/belfry/internal/base/tracelabel"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -81,7 +80,7 @@ func (n *Notifier) readNewFailures(ctx context.Context, m *state, x *snapshot, p
 	pass.news = taskGroups{}
 	read, perGroup := 0, map[string]int{}
 	for _, id := range x.failed {
-		group, _, _ := strings.Cut(id, jobsyntax.TaskMark)
+		group, _, _ := strings.Cut(id, jobfield.TaskMark)
 		if perGroup[group]++; !mayBeTask(id) || perGroup[group] > maxNewPerGroup || read == maxNewFailures {
 			continue
 		}
@@ -98,7 +97,7 @@ func (n *Notifier) readNewFailures(ctx context.Context, m *state, x *snapshot, p
 }
 
 func mayBeTask(id string) bool {
-	return strings.Contains(id, jobsyntax.TaskMark) || strings.Contains(id, health.RunOfInfix)
+	return strings.Contains(id, jobfield.TaskMark) || strings.Contains(id, health.RunOfInfix)
 }
 
 // add counts a failed task for each receiver that selects it.
@@ -130,7 +129,7 @@ func (all taskGroups) add(j *core.JobStatus, receivers []Receiver, m *state, x *
 		if !ended.Before(g.Ended) {
 			g.ID = j.ID
 			g.Ended = ended
-			g.Labels = tracelabel.Without(j.Labels)
+			g.Labels = jobfield.WithoutTrace(j.Labels)
 		}
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
-	"github.com/belfry-io/belfry/internal/base/tracelabel"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 )
 
 // maxContinueDelay is the longest planned delay with which a task continues its producer's trace.
@@ -27,22 +26,22 @@ func attach(producer trace.SpanContext, tasks []core.Task) {
 	}
 	carrier := propagation.MapCarrier{}
 	propagation.TraceContext{}.Inject(trace.ContextWithSpanContext(context.Background(), producer), carrier) //nolint:forbidigo // only carries a value
-	parent, state := carrier[tracelabel.Parent], carrier[tracelabel.State]
+	parent, state := carrier[jobfield.TraceParentLabel], carrier[jobfield.TraceStateLabel]
 
 	for i := range tasks {
 		task := &tasks[i]
-		if tracelabel.Has(task.Labels) || len(task.Labels) >= jobsyntax.MaxLabels {
+		if jobfield.HasTrace(task.Labels) || len(task.Labels) >= jobfield.MaxLabels {
 			continue
 		}
 		labels := make(map[string]string, len(task.Labels)+2)
 		maps.Copy(labels, task.Labels)
 		if len(tasks) > 1 || max(time.Until(task.At), task.Debounce) > maxContinueDelay {
-			labels[tracelabel.Link] = parent
+			labels[jobfield.TraceLinkLabel] = parent
 		} else {
-			labels[tracelabel.Parent] = parent
+			labels[jobfield.TraceParentLabel] = parent
 		}
-		if state != "" && len(state) <= jobsyntax.MaxLabelBytes && len(labels) < jobsyntax.MaxLabels {
-			labels[tracelabel.State] = state
+		if state != "" && len(state) <= jobfield.MaxLabelBytes && len(labels) < jobfield.MaxLabels {
+			labels[jobfield.TraceStateLabel] = state
 		}
 		task.Labels = labels
 	}
@@ -51,13 +50,13 @@ func attach(producer trace.SpanContext, tasks []core.Task) {
 // originOf returns the trace context in a task's labels, which is invalid if they have none. It
 // also reports whether the task continues that trace.
 func originOf(labels map[string]string) (origin trace.SpanContext, continues bool) {
-	if !tracelabel.Has(labels) {
+	if !jobfield.HasTrace(labels) {
 		return trace.SpanContext{}, false
 	}
 	carrier := propagation.MapCarrier{
-		tracelabel.Parent: cmp.Or(labels[tracelabel.Parent], labels[tracelabel.Link]),
-		tracelabel.State:  labels[tracelabel.State],
+		jobfield.TraceParentLabel: cmp.Or(labels[jobfield.TraceParentLabel], labels[jobfield.TraceLinkLabel]),
+		jobfield.TraceStateLabel:  labels[jobfield.TraceStateLabel],
 	}
 	origin = trace.SpanContextFromContext(propagation.TraceContext{}.Extract(context.Background(), carrier)) //nolint:forbidigo // only carries a value
-	return origin, origin.IsValid() && labels[tracelabel.Parent] != ""
+	return origin, origin.IsValid() && labels[jobfield.TraceParentLabel] != ""
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A backup file is the line "belfry backup 1" followed by one Zstandard stream. The stream holds
@@ -33,7 +34,7 @@ type header struct {
 
 // appendItem appends the key, queue, stripe, due time, spec and state of the record, and the number
 // of history entries. Each entry follows as its key, slot, time and data.
-func appendItem(b []byte, it *core.Item) []byte {
+func appendItem(b []byte, it *admintype.Item) []byte {
 	r := &it.Record
 	b = binary.AppendVarint(appendBytes(appendBytes(b, r.Key), r.Queue), int64(r.Stripe))
 	b = appendBytes(appendBytes(appendTime(b, r.Due), r.Spec), r.State)
@@ -62,9 +63,9 @@ func appendTime(b []byte, t time.Time) []byte {
 var errItem = errors.New("a record is malformed")
 
 // decodeItem decodes the result of appendItem. The item shares memory with b.
-func decodeItem(b []byte) (core.Item, error) {
+func decodeItem(b []byte) (admintype.Item, error) {
 	d := itemDecoder{rest: b}
-	it := core.Item{Record: core.Record{
+	it := admintype.Item{Record: core.Record{
 		Key: string(d.bytes(core.MaxKey)), Queue: string(d.bytes(core.MaxKey)), Stripe: int(d.number(4095)), Due: d.time(),
 		Spec: d.bytes(core.MaxSpec), State: d.bytes(core.MaxState),
 	}}
@@ -74,7 +75,7 @@ func decodeItem(b []byte) (core.Item, error) {
 		it.History = append(it.History, e)
 	}
 	if d.failed || len(d.rest) > 0 {
-		return core.Item{}, errItem
+		return admintype.Item{}, errItem
 	}
 	return it, nil
 }

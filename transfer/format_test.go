@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 func FuzzItem(f *testing.F) {
-	f.Add(appendItem(nil, &core.Item{
+	f.Add(appendItem(nil, &admintype.Item{
 		Record:  core.Record{Key: "job/a", Queue: "q", Stripe: 3, Due: time.Unix(5, 0), Spec: []byte("s"), State: []byte("t")},
 		History: []core.Entry{{Slot: 199, Time: time.Unix(6, 0), Data: []byte("d")}},
 	}))
-	f.Add(appendItem(nil, &core.Item{History: []core.Entry{{Key: "job/a", Time: time.Unix(6, 0)}}}))
+	f.Add(appendItem(nil, &admintype.Item{History: []core.Entry{{Key: "job/a", Time: time.Unix(6, 0)}}}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		it, err := decodeItem(data)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/quota"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -89,9 +90,9 @@ func (f *fullTarget) addSharedRecords() {
 	_, err := f.old.PutCalendar(ctx, core.Calendar{Name: "holidays"})
 	must(t, err)
 	for name, s := range map[string]*site{"old": f.old, "new": f.new} {
-		_, err = s.CreateToken(ctx, core.Token{Name: name, Role: core.RoleEditor})
+		_, err = s.CreateToken(ctx, admintype.Token{Name: name, Role: admintype.RoleEditor})
 		must(t, err)
-		must(t, s.Hold(ctx, core.Hold{Queue: name, Reason: name}))
+		must(t, s.Hold(ctx, admintype.Hold{Queue: name, Reason: name}))
 	}
 	_, err = f.old.store.Apply(ctx, []core.Op{{Old: core.Record{Key: "future/feature"}, New: core.Record{State: []byte("state")}}})
 	must(t, err)
@@ -221,7 +222,7 @@ func (f *fullTarget) wantSharedRecords(s *site) {
 		got = append(got, "hold "+h.Queue)
 	}
 	entries := 0
-	for e, err := range s.Audit(ctx, core.AuditQuery{}) {
+	for e, err := range s.Audit(ctx, admintype.AuditQuery{}) {
 		if must(t, err); e.By == "setup" {
 			entries++
 		}

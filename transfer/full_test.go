@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/quota"
 	"github.com/belfry-io/belfry/transfer"
@@ -38,7 +39,7 @@ func (f *fullTarget) fillAt(n int64) (unfinished bool) {
 	}
 	m, statusErr := f.new.Migration(t.Context())
 	must(t, statusErr)
-	unfinished = m != nil && m.Role == core.MigrationTarget
+	unfinished = m != nil && m.Role == admintype.MigrationTarget
 	if unfinished && !strings.Contains(fmt.Sprint(err), "move back") {
 		t.Errorf("the error does not offer the move back: %v", err)
 	}
@@ -166,7 +167,7 @@ func TestHeavy_AbandonTheMoveBackFromAFullTarget(t *testing.T) {
 		f.fillLate()
 		killed := f.killMoveBack(n)
 		f.new.stop()
-		if _, err := f.old.AbandonMigration(t.Context()); !errors.Is(err, core.ErrNotFound) {
+		if _, err := transfer.Abandon(t.Context(), f.old.Store()); !errors.Is(err, core.ErrNotFound) {
 			must(t, err)
 		}
 		_, inOld := f.old.Job(t.Context(), later)
@@ -270,7 +271,7 @@ func TestFinishedMigrationNeedsRoomToMoveBack(t *testing.T) {
 		f.quota.Full.Store(true)
 		wantError(t, f.migrate(f.old, 0, 0), core.ErrFull, "free space in the source")
 		f.new.stop()
-		if n, err := f.old.AbandonMigration(t.Context()); n == 0 || err != nil {
+		if n, err := transfer.Abandon(t.Context(), f.old.Store()); n == 0 || err != nil {
 			t.Errorf("%d jobs were taken back: %v", n, err)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -22,7 +23,7 @@ func heldPair(t *testing.T) pair {
 	busy.Overlap = core.OverlapAllow
 	p[0].put(busy, job("tick", core.Every(time.Second), ""))
 	<-time.After(2*time.Second + 300*time.Millisecond)
-	must(t, p[0].Hold(t.Context(), core.Hold{Reason: "upgrade"}))
+	must(t, p[0].Hold(t.Context(), admintype.Hold{Reason: "upgrade"}))
 	<-time.After(time.Second)
 	return p
 }
@@ -50,13 +51,13 @@ func TestHoldOutlastsAnUnfinishedMigration(t *testing.T) {
 		"reversal killed and abandoned": func(p pair) error {
 			p.migrate(0, 5, 0, nil)
 			<-time.After(time.Minute)
-			_, err := p[0].AbandonMigration(p[0].t.Context())
+			_, err := transfer.Abandon(p[0].t.Context(), p[0].Store())
 			return err
 		},
 		"restarted and abandoned": func(p pair) error {
 			p.migrate(0, 2, 0, nil)
 			p.interrupt(1)
-			_, err := p[0].AbandonMigration(p[0].t.Context())
+			_, err := transfer.Abandon(p[0].t.Context(), p[0].Store())
 			return err
 		},
 	} {
@@ -83,7 +84,7 @@ func TestReversalKeepsTheHoldsOfBothBackends(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				p := heldPair(t)
 				before := p.starts("busy", "tick")
-				must(t, p[1].Hold(t.Context(), core.Hold{Queue: "other", Reason: "standby"}))
+				must(t, p[1].Hold(t.Context(), admintype.Hold{Queue: "other", Reason: "standby"}))
 				_, err := transfer.Migrate(t.Context(), p[0].store, dyingAfter(p[1].store, 1+writes), core.MigrateOptions{})
 				wantError(t, err, core.ErrClosed, "")
 				must(t, p[1].migrateTo(p[0]))
@@ -113,7 +114,7 @@ func TestHeartbeatJobRunsInOneBackendDuringAHold(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		p := pair{newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()}
 		for _, s := range p {
-			must(t, s.Hold(t.Context(), core.Hold{Reason: "migration"}))
+			must(t, s.Hold(t.Context(), admintype.Hold{Reason: "migration"}))
 			s.put(job("belfry:heartbeat", core.Every(5*time.Second), ""))
 		}
 		<-time.After(30 * time.Second)
@@ -134,7 +135,7 @@ func TestRestoredHoldIsStrict(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		origin := newSite(t, core.Options{}).start()
 		origin.put(job("belfry:heartbeat", core.Every(5*time.Second), ""))
-		must(t, origin.Hold(t.Context(), core.Hold{Reason: "backup"}))
+		must(t, origin.Hold(t.Context(), admintype.Hold{Reason: "backup"}))
 		clone := newSite(t, core.Options{}).start()
 		_, err := clone.restore(origin.backup(), transfer.RestoreOptions{})
 		must(t, err)
@@ -142,7 +143,7 @@ func TestRestoredHoldIsStrict(t *testing.T) {
 		if runs := clone.ran("belfry:heartbeat"); len(runs) > 0 {
 			t.Fatalf("the copy ran %v", runs)
 		}
-		must(t, clone.Hold(t.Context(), core.Hold{Reason: "backup"}))
+		must(t, clone.Hold(t.Context(), admintype.Hold{Reason: "backup"}))
 		<-time.After(30 * time.Second)
 		if len(clone.ran("belfry:heartbeat")) == 0 {
 			t.Error("the heartbeat job did not run after the hold was replaced")
@@ -163,7 +164,7 @@ func TestStandbyDoesNotDenyTheHoldsOfTheOldBackend(t *testing.T) {
 				t.Errorf("the state is %+v: %v", m, err)
 			}
 		}
-		must(t, b.Hold(ctx, core.Hold{Reason: "the standby's own"}))
+		must(t, b.Hold(ctx, admintype.Hold{Reason: "the standby's own"}))
 		must(t, b.EndHold(ctx, ""))
 		check(true, core.ErrMigrating, "the old backend keeps its holds")
 		must(t, a.migrateTo(b))
@@ -175,24 +176,24 @@ func TestStandbyDoesNotDenyTheHoldsOfTheOldBackend(t *testing.T) {
 func TestMigrationNamesTheHolds(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, a, b := t.Context(), newSite(t, core.Options{Name: "p"}).start(), newSite(t, core.Options{Standby: true}).start()
-		wantWarnings := func(plan *core.MigrationPlan, want ...string) {
+		wantWarnings := func(plan *admintype.MigrationPlan, want ...string) {
 			t.Helper()
 			if !slices.EqualFunc(plan.Warnings, want, strings.Contains) {
 				t.Errorf("the warnings are %q, want %q", plan.Warnings, want)
 			}
 		}
-		must(t, a.Hold(ctx, core.Hold{Queue: "billing", Reason: "early"}))
+		must(t, a.Hold(ctx, admintype.Hold{Queue: "billing", Reason: "early"}))
 		must(t, a.Cordon(ctx, "p", ""))
-		plan, err := transfer.Migrate(ctx, a.store, b.store, core.MigrateOptions{Confirm: func(plan *core.MigrationPlan) error {
+		plan, err := transfer.Migrate(ctx, a.store, b.store, core.MigrateOptions{Confirm: func(plan *admintype.MigrationPlan) error {
 			wantWarnings(plan, "uncordon p", "resume --queue billing")
 			must(t, a.EndHold(ctx, "billing"))
-			return a.Hold(ctx, core.Hold{Reason: "late"})
+			return a.Hold(ctx, admintype.Hold{Reason: "late"})
 		}})
 		must(t, err)
 		wantWarnings(plan, "uncordon p", `the fleet stays on hold in the target ("late")`)
 
 		must(t, b.EndHold(ctx, ""))
-		plan, err = transfer.Migrate(ctx, b.store, a.store, core.MigrateOptions{Confirm: func(plan *core.MigrationPlan) error {
+		plan, err = transfer.Migrate(ctx, b.store, a.store, core.MigrateOptions{Confirm: func(plan *admintype.MigrationPlan) error {
 			wantWarnings(plan, "uncordon p")
 			return nil
 		}})

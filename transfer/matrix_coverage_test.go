@@ -71,9 +71,9 @@ func parseSources(t *testing.T, pattern string) []*ast.File {
 func recordKeys(t *testing.T) []string {
 	t.Helper()
 	isKey := regexp.MustCompile(`^key$|(Key|Prefix)$`)
-	others := []string{"jobdef.base64Key", "jobdef.MonitoringPrefix", "core.TokenPrefix", "step.SkipReasonPrefix"}
+	others := []string{"content.base64Key", "jobdef.MonitoringPrefix", "admin.TokenPrefix"}
 	var keys []string
-	for _, pkg := range []string{"core", "core/internal/*", "notify", "internal/base/notifykey", "archive"} {
+	for _, pkg := range []string{"core", "core/admin*", "core/internal/*", "notify", "archive"} {
 		for _, file := range parseSources(t, filepath.Join("..", pkg, "*.go")) {
 			for node := range ast.Preorder(file) {
 				spec, ok := node.(*ast.ValueSpec)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A recordFixture is a row of the table that describes stored data.
@@ -132,7 +133,7 @@ func createAuditEntry(origin *site) func(*site) bool {
 	<-time.After(time.Minute) // the entries move from the job's state to the log
 	return func(s *site) bool {
 		entries := 0
-		for _, err := range s.Audit(s.t.Context(), core.AuditQuery{By: "auditor"}) {
+		for _, err := range s.Audit(s.t.Context(), admintype.AuditQuery{By: "auditor"}) {
 			must(s.t, err)
 			entries++
 		}
@@ -227,7 +228,7 @@ func opaque(keys ...string) func(*site) func(*site) bool {
 func createMaintenance(origin *site) func(*site) bool {
 	ctx := origin.t.Context()
 	retired := newSiteBehind(origin.t, origin.store, origin.store, core.Options{Name: "retired", Queues: []string{"held"}}).start()
-	must(origin.t, errors.Join(origin.Hold(ctx, core.Hold{Queue: "held", Reason: "upgrade"}), origin.Cordon(ctx, "retired", "")))
+	must(origin.t, errors.Join(origin.Hold(ctx, admintype.Hold{Queue: "held", Reason: "upgrade"}), origin.Cordon(ctx, "retired", "")))
 	retired.stop()
 	return func(s *site) bool {
 		m, err := s.Maintenance(ctx)
@@ -250,7 +251,7 @@ func createOverrides(origin *site) func(*site) bool {
 }
 
 func createToken(origin *site) func(*site) bool {
-	secret, err := origin.CreateToken(origin.t.Context(), core.Token{Name: "deploy", Role: core.RoleAdmin})
+	secret, err := origin.CreateToken(origin.t.Context(), admintype.Token{Name: "deploy", Role: admintype.RoleAdmin})
 	must(origin.t, err)
 	return func(s *site) bool {
 		_, err := s.Authenticate(s.t.Context(), secret)

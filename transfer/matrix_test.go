@@ -156,7 +156,7 @@ func abandonAfter(writes int) func(origin, other *site) *site {
 		migratePartly(origin, other, writes)
 		<-time.After(settleTime)
 		other.stop()
-		_, err := origin.AbandonMigration(origin.t.Context())
+		_, err := transfer.Abandon(origin.t.Context(), origin.Store())
 		must(origin.t, err)
 		return origin
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -20,7 +21,7 @@ func TestMergeBringsBackOnlyJobs(t *testing.T) {
 		s.put(job("tick", core.Every(time.Second), ""), job("unchanged", core.Manual(), ""), job("deleted", core.Manual(), ""))
 		s.put(job("running", core.Every(time.Second), "hang"))
 		time.Sleep(2 * time.Second)
-		must(t, errors.Join(s.Hold(ctx, core.Hold{Reason: "backup"}), s.Cordon(ctx, "p", "")))
+		must(t, errors.Join(s.Hold(ctx, admintype.Hold{Reason: "backup"}), s.Cordon(ctx, "p", "")))
 		file := s.backup()
 		_, err := s.DeleteAll(ctx, "deleted", "running")
 		must(t, errors.Join(err, s.EndHold(ctx, ""), s.Uncordon(ctx, "p")))
@@ -48,7 +49,7 @@ func TestMergeBringsBackOnlyJobs(t *testing.T) {
 func TestMergeDoesNotRenewARevokedToken(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), newSite(t, core.Options{})
-		secret, err := s.CreateToken(ctx, core.Token{Name: "leaked", Role: core.RoleAdmin})
+		secret, err := s.CreateToken(ctx, admintype.Token{Name: "leaked", Role: admintype.RoleAdmin})
 		must(t, err)
 		file := s.backup()
 		must(t, errors.Join(s.RevokeToken(ctx, "leaked"), s.migrateTo(newSite(t, core.Options{}))))
@@ -87,11 +88,11 @@ func TestTransfersAreAudited(t *testing.T) {
 		}
 		_, err := transfer.Migrate(ctx, b.store, c.store, core.MigrateOptions{AllowUnserved: true})
 		must(t, err)
-		_, err = b.AbandonMigration(ctx)
+		_, err = transfer.Abandon(ctx, b.Store())
 		must(t, err)
 		for s, want := range map[*site]string{b: "abandoned merged restored", c: "migrated merged restored"} {
 			var did []string
-			for e, err := range s.Audit(ctx, core.AuditQuery{By: "ann"}) {
+			for e, err := range s.Audit(ctx, admintype.AuditQuery{By: "ann"}) {
 				must(t, err)
 				did = append(did, e.Did)
 			}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 	"github.com/belfry-io/belfry/transfer"
@@ -184,7 +185,7 @@ func TestAbandon(t *testing.T) {
 				kept, lost, want = a, b, 1
 			}
 			lost.stop()
-			n, err := kept.AbandonMigration(t.Context())
+			n, err := transfer.Abandon(t.Context(), kept.Store())
 			must(t, err)
 			kept.put(job("new", core.Every(time.Second), ""))
 			time.Sleep(5 * time.Second)
@@ -241,7 +242,7 @@ func TestRunOfAMovedJobEndsWithItsPod(t *testing.T) {
 					}
 					return nil
 				})
-				a.Scheduler = pod
+				a.Client = admin.New(pod)
 				a.start().put(job("long", core.At(time.Now().Add(time.Second)), ""))
 				time.Sleep(2 * time.Second)
 				down.Store(true)
@@ -289,7 +290,7 @@ func TestStandbyCopiesRepeatNothing(t *testing.T) {
 		},
 		"abandoned": func(a, b *site) error {
 			a.stop()
-			_, err := b.AbandonMigration(a.t.Context())
+			_, err := transfer.Abandon(a.t.Context(), b.Store())
 			return err
 		},
 		"restored": func(a, b *site) error {

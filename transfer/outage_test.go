@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 	"github.com/belfry-io/belfry/transfer"
@@ -96,7 +97,7 @@ func TestHeavy_OutageOfAllPodsRepeatsNothing(t *testing.T) {
 				}
 				var reports []bool
 				_, err := transfer.Migrate(t.Context(), source, o.standby.store, core.MigrateOptions{
-					Progress: func(m *core.Migration) { reports = append(reports, m.Silent) },
+					Progress: func(m *admintype.Migration) { reports = append(reports, m.Silent) },
 				})
 				must(t, err)
 				o.wantStarts(1)

@@ -146,7 +146,7 @@ func TestAbandonTakesBackTheJobsOfEarlierMoves(t *testing.T) {
 					t.Fatalf("the move was not replaced: %+v, %v", m, err)
 				}
 				p[1].stop()
-				if n, err := p[0].AbandonMigration(t.Context()); n != 1 || err != nil {
+				if n, err := transfer.Abandon(t.Context(), p[0].Store()); n != 1 || err != nil {
 					t.Errorf("%d jobs were taken back: %v", n, err)
 				}
 				p[0].job("moved")

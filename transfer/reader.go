@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A reader reads a backup file.
@@ -92,9 +93,9 @@ func invalid(problem, remedy string) error {
 func (r *reader) release() { r.decoder.Close() }
 
 // items yields the items, and then an error unless the end of the file is intact.
-func (r *reader) items(yield func(core.Item, error) bool) {
+func (r *reader) items(yield func(admintype.Item, error) bool) {
 	for {
-		var it core.Item
+		var it admintype.Item
 		data, err := r.frame()
 		switch {
 		case err != nil:
@@ -106,7 +107,7 @@ func (r *reader) items(yield func(core.Item, error) bool) {
 			it, err = decodeItem(data)
 		}
 		if err != nil {
-			yield(core.Item{}, r.explain(err))
+			yield(admintype.Item{}, r.explain(err))
 			return
 		}
 		if !yield(it, nil) {

@@ -30,7 +30,7 @@ func TestQueuedWorkStartsAtMostOnce(t *testing.T) {
 			next := newSite(s.t, core.Options{Standby: true}).start()
 			must(s.t, s.migrateTo(next))
 			return next, func() *site {
-				_, err := s.AbandonMigration(s.t.Context())
+				_, err := transfer.Abandon(s.t.Context(), s.Store())
 				must(s.t, err)
 				return s
 			}

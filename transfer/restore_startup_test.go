@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -33,12 +34,12 @@ func (s *site) storeNotifier(state string) {
 
 func (s *site) createToken(name string) string {
 	s.t.Helper()
-	secret, err := s.CreateToken(s.t.Context(), core.Token{Name: name, Role: core.RoleAdmin})
+	secret, err := s.CreateToken(s.t.Context(), admintype.Token{Name: name, Role: admintype.RoleAdmin})
 	must(s.t, err)
 	return secret
 }
 
-func wantSkipped(t *testing.T, gaps *core.LoadGaps, want ...string) {
+func wantSkipped(t *testing.T, gaps *admintype.LoadGaps, want ...string) {
 	t.Helper()
 	var got []string
 	if gaps != nil {

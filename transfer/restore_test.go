@@ -11,6 +11,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -92,7 +94,7 @@ func TestLoadRaisesTokens(t *testing.T) {
 		old, s := newSite(t, core.Options{}), newSite(t, core.Options{}).start()
 		old.put(job("a", core.Every(time.Second), ""))
 		oldTime := time.Now().Add(time.Hour)
-		_, err := s.Load(t.Context(), old.Dump(t.Context()), core.LoadOptions{Name: "dump", OldTime: oldTime})
+		_, err := s.Internals().Transfer.Restore(t.Context(), old.Internals().Transfer.Items(t.Context()), admintype.LoadOptions{Name: "dump", OldTime: oldTime})
 		must(t, err)
 		if runs := s.ran("a"); len(runs) == 0 || runs[0].Token <= uint64(oldTime.UnixMicro()) {
 			t.Errorf("the runs are %+v", runs)
@@ -168,9 +170,9 @@ func TestRestoreLargeRecords(t *testing.T) {
 		r, err := s.restore(old.backup(), transfer.RestoreOptions{})
 		must(t, err)
 		jobCount, entries := 0, 0
-		for it, err := range s.Dump(t.Context()) {
+		for it, err := range s.Internals().Transfer.Items(t.Context()) {
 			must(t, err)
-			if entries += len(it.History); it.IsJob() {
+			if entries += len(it.History); admin.HoldsJob(&it.Record) {
 				jobCount++
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -45,7 +46,7 @@ func TestMigrateChecksTheRoom(t *testing.T) {
 			"[the jobs may not fit into": {b.store, 0, errors.New("access denied")},
 			"[]":                         {b.store, 10 << 20, nil},
 		} {
-			plan, err := transfer.Migrate(t.Context(), a.store, target, core.MigrateOptions{Confirm: func(*core.MigrationPlan) error { return errDryRun }})
+			plan, err := transfer.Migrate(t.Context(), a.store, target, core.MigrateOptions{Confirm: func(*admintype.MigrationPlan) error { return errDryRun }})
 			if !errors.Is(err, errDryRun) || !strings.HasPrefix(fmt.Sprint(plan.Warnings), want) {
 				t.Errorf("got %v and the warnings %q, want %q", err, plan.Warnings, want)
 			}

@@ -29,7 +29,7 @@ func restoration(s *site, file []byte) command {
 func abandonment(s *site) command {
 	return func(connect func(core.Store) core.Store) {
 		if client, err := core.New(connect(s.store), nil); err == nil {
-			_, _ = client.AbandonMigration(s.t.Context())
+			_, _ = transfer.Abandon(s.t.Context(), client.Store())
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/quota"
 	"github.com/belfry-io/belfry/transfer"
@@ -72,7 +73,7 @@ func (s *site) fillWithEachKind() {
 	s.put(grouped)
 	_, err := s.PutCalendar(ctx, core.Calendar{Name: "holidays"})
 	must(t, err)
-	must(t, s.Hold(ctx, core.Hold{Queue: "other", Reason: "maintenance"}))
+	must(t, s.Hold(ctx, admintype.Hold{Queue: "other", Reason: "maintenance"}))
 	s.start()
 	lock, err := s.TryLock(ctx, "lock")
 	must(t, err)
@@ -110,7 +111,7 @@ func TestSupersededCommandChangesNoRecord(t *testing.T) {
 			must(a.t, a.migrateTo(b))
 			return abandonment(a), func() {
 				if m, _ := a.Migration(a.t.Context()); m != nil {
-					_, err := a.AbandonMigration(a.t.Context())
+					_, err := transfer.Abandon(a.t.Context(), a.Store())
 					must(a.t, err)
 				}
 				must(a.t, a.migrateTo(newSite(a.t, core.Options{})))
@@ -155,7 +156,7 @@ func TestStalledMigratorDoesNotReviveAnEndedHold(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, core.Options{}).start(), newSite(t, core.Options{Standby: true}).start()
 		a.put(job("long", core.At(time.Now().Add(time.Second)), "slow"))
-		must(t, a.Hold(t.Context(), core.Hold{Queue: "other", Reason: "maintenance"}))
+		must(t, a.Hold(t.Context(), admintype.Hold{Queue: "other", Reason: "maintenance"}))
 		changesHolds := func(ops []core.Op) bool {
 			return ops[0].Old.Key == "maintenance" && ops[0].Old.Version != 0 && !bytes.Contains(ops[0].New.State, []byte(`"moved"`))
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 	"github.com/belfry-io/belfry/transfer"
@@ -66,7 +68,7 @@ func TestStandbyDoesNotRejectTokensThatMayArrive(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				old, standby := newSite(t, core.Options{}), newSite(t, core.Options{Standby: true}).start()
 				secret := old.createToken("app")
-				_, err := old.CreateToken(t.Context(), core.Token{Name: "staff", Role: core.RoleViewer, Users: []string{"ann"}})
+				_, err := old.CreateToken(t.Context(), admintype.Token{Name: "staff", Role: admintype.RoleViewer, Users: []string{"ann"}})
 				must(t, err)
 				time.Sleep(time.Second)
 				server, err := core.New(standby.store, &core.Options{Logger: slog.New(slog.DiscardHandler)})
@@ -77,17 +79,17 @@ func TestStandbyDoesNotRejectTokensThatMayArrive(t *testing.T) {
 				for finished := false; !finished; time.Sleep(50 * time.Millisecond) {
 					finished = len(done) > 0
 					mayRetry := func(err error) bool { return !finished && errors.Is(err, core.ErrMigrating) }
-					if _, err := server.Authenticate(t.Context(), secret); err != nil && !mayRetry(err) {
+					if _, err := admin.New(server).Authenticate(t.Context(), secret); err != nil && !mayRetry(err) {
 						t.Fatalf("the token: %v", err)
 					}
-					if access, err := server.AccessOf(t.Context(), "ann", nil); len(access) == 0 && !mayRetry(err) {
+					if access, err := admin.New(server).AccessOf(t.Context(), "ann", nil); len(access) == 0 && !mayRetry(err) {
 						t.Fatalf("the user has no access: %v", err)
 					}
 				}
 				must(t, <-done)
 
 				time.Sleep(time.Second)
-				if _, err := server.Authenticate(t.Context(), core.TokenPrefix+"wrong"); !errors.Is(err, core.ErrNotFound) {
+				if _, err := admin.New(server).Authenticate(t.Context(), admin.TokenPrefix+"wrong"); !errors.Is(err, core.ErrNotFound) {
 					t.Errorf("a wrong secret: %v", err)
 				}
 			})

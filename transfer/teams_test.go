@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -15,13 +16,13 @@ func TestTransferCarriesTokensAuditAndMaintenance(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				ctx := core.WithActor(t.Context(), "ann")
 				a, b := newSite(t, core.Options{}).start(), newSite(t, core.Options{}).start()
-				must(t, a.Hold(ctx, core.Hold{Reason: "upgrade"}))
+				must(t, a.Hold(ctx, admintype.Hold{Reason: "upgrade"}))
 				<-time.After(time.Second)
 				must(t, a.Put(ctx, job("tick", core.Every(time.Second), ""), job("gone", core.Manual(), "x")))
 				must(t, a.Delete(ctx, "gone"))
-				valid, err := a.CreateToken(ctx, core.Token{Name: "valid", Role: core.RoleViewer})
+				valid, err := a.CreateToken(ctx, admintype.Token{Name: "valid", Role: admintype.RoleViewer})
 				must(t, err)
-				revoked, err := a.CreateToken(ctx, core.Token{Name: "revoked", Role: core.RoleAdmin})
+				revoked, err := a.CreateToken(ctx, admintype.Token{Name: "revoked", Role: admintype.RoleAdmin})
 				must(t, err)
 				must(t, a.RevokeToken(ctx, "revoked"))
 				if how == "migrate" {
@@ -37,7 +38,7 @@ func TestTransferCarriesTokensAuditAndMaintenance(t *testing.T) {
 				_, err = b.Authenticate(ctx, revoked)
 				wantError(t, err, core.ErrNotFound, "token")
 				entries := 0
-				for _, err := range b.Audit(ctx, core.AuditQuery{By: "ann"}) {
+				for _, err := range b.Audit(ctx, admintype.AuditQuery{By: "ann"}) {
 					must(t, err)
 					entries++
 				}

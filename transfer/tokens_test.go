@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -13,7 +14,7 @@ func TestRestoreNamesTheTokensThatItRevives(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), newSite(t, core.Options{})
 		for _, name := range []string{"early", "late"} {
-			_, err := s.CreateToken(ctx, core.Token{Name: name, Role: core.RoleAdmin})
+			_, err := s.CreateToken(ctx, admintype.Token{Name: name, Role: admintype.RoleAdmin})
 			must(t, err)
 		}
 		must(t, s.RevokeToken(ctx, "early"))

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // Info describes a backup.
@@ -21,12 +23,12 @@ type Info struct {
 	Incidents int       `json:"incidents"` // entries of the incident log
 }
 
-func (i *Info) count(it *core.Item, progress func(jobs int)) {
+func (i *Info) count(it *admintype.Item, progress func(jobs int)) {
 	if it.Record.Key == "" {
 		i.Incidents += len(it.History)
 		return
 	}
-	if i.Records++; it.IsJob() {
+	if i.Records++; admin.HoldsJob(&it.Record) {
 		if i.Jobs++; progress != nil {
 			progress(i.Jobs)
 		}
@@ -38,8 +40,11 @@ type BackupOptions struct {
 	Progress func(jobs int) // called with the number of jobs written so far
 }
 
-// Backup writes everything durable in the store to w. Pods may keep running; see
-// [core.Scheduler.Dump] for what is consistent. After an error, the data in w cannot be restored.
+// Backup writes everything durable in the store to w. After an error, the data in w cannot be restored.
+//
+// Pods may keep running. Each record is consistent in itself, but different records are read at
+// different times. Backup returns [core.ErrMigrating] or [core.ErrMigrated] if some jobs may be in
+// another store.
 func Backup(ctx context.Context, store core.Store, w io.Writer, o BackupOptions) (Info, error) {
 	s, err := client(store)
 	if err != nil {
@@ -55,7 +60,7 @@ func Backup(ctx context.Context, store core.Store, w io.Writer, o BackupOptions)
 		return Info{}, err
 	}
 	defer out.release()
-	for it, err := range s.Dump(ctx) {
+	for it, err := range s.Internals().Transfer.Items(ctx) {
 		if err == nil {
 			err = out.write(&it)
 		}
@@ -90,8 +95,8 @@ func Verify(ctx context.Context, r io.Reader) (Info, error) {
 
 // RestoreOptions configures [Restore].
 type RestoreOptions struct {
-	Merge     bool // see [core.LoadOptions.Merge]
-	RunMissed bool // see [core.LoadOptions.RunMissed]
+	Merge     bool // see [admintype.LoadOptions.Merge]
+	RunMissed bool // see [admintype.LoadOptions.RunMissed]
 
 	Progress func(jobs, total int) // called with the number of jobs read so far
 }
@@ -102,9 +107,9 @@ type Restored struct {
 
 	Kept int `json:"kept"` // jobs that the store already had
 
-	Omitted string `json:"omitted,omitempty"` // see [core.Loaded.Omitted]
+	Omitted string `json:"omitted,omitempty"` // see [admintype.Loaded.Omitted]
 
-	Gaps *core.LoadGaps `json:"gaps,omitempty"` // nil if there are none
+	Gaps *admintype.LoadGaps `json:"gaps,omitempty"` // nil if there are none
 
 	// TokenWarning names the tokens that are valid after the restore; see [TokenWarning]. It is empty
 	// if there are none, and with [RestoreOptions.Merge], which adds no tokens.
@@ -113,7 +118,12 @@ type Restored struct {
 
 // Restore writes a backup to the store. It reads r twice from its current position, because it
 // verifies the whole backup before it changes anything. An interrupted Restore continues when it is
-// called again with the same backup. See [core.Scheduler.Load] for the other rules.
+// called again with the same backup.
+//
+// Restore returns [core.ErrExists] if the store already has jobs, unless o.Merge is set. The notifier's
+// jobs, the jobs of a standby and the jobs of sets that were first declared after the backup do not count.
+// A run that was in progress during the backup is handled as if its pod had died. Locks and group
+// slots are free.
 //
 // Tokens that were revoked after the backup become valid again, so check [Restored.TokenWarning].
 func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOptions) (Restored, error) {
@@ -137,7 +147,7 @@ func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOp
 	if err != nil {
 		return Restored{}, err
 	}
-	items := func(yield func(core.Item, error) bool) {
+	items := func(yield func(admintype.Item, error) bool) {
 		var read Info
 		for it, err := range in.items {
 			if err == nil && o.Progress != nil {
@@ -148,7 +158,7 @@ func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOp
 			}
 		}
 	}
-	loaded, err := s.Load(ctx, items, core.LoadOptions{
+	loaded, err := s.Internals().Transfer.Restore(ctx, items, admintype.LoadOptions{
 		Name: "backup " + info.ID, Total: info.Jobs, Merge: o.Merge, RunMissed: o.RunMissed,
 		OldTime: time.Now().Add(time.Duration(in.header.Skew) * time.Microsecond), Taken: info.Time,
 	})
@@ -157,20 +167,6 @@ func Restore(ctx context.Context, store core.Store, r io.ReadSeeker, o RestoreOp
 		restored.TokenWarning = TokenWarning(ctx, store, info.Time)
 	}
 	return restored, err
-}
-
-// Migrate moves everything from one store to another while the pods of both keep running. See
-// [core.Scheduler.MigrateTo].
-func Migrate(ctx context.Context, from, to core.Store, o core.MigrateOptions) (*core.MigrationPlan, error) {
-	source, err := client(from)
-	if err != nil {
-		return nil, err
-	}
-	target, err := client(to)
-	if err != nil {
-		return nil, err
-	}
-	return source.MigrateTo(ctx, target, o)
 }
 
 func client(store core.Store) (*core.Scheduler, error) {

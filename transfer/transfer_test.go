@@ -15,12 +15,13 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/transfer"
 )
 
 // A site is a store with a client and, after start, one pod.
 type site struct {
-	*core.Scheduler
+	*admin.Client
 
 	t     *testing.T
 	store *memory.Store
@@ -44,9 +45,9 @@ func newSiteBehind(t *testing.T, store *memory.Store, conn core.Store, o core.Op
 	t.Helper()
 	s := &site{t: t, store: store}
 	o.Logger, o.Drain = slog.New(slog.DiscardHandler), -1
-	var err error
-	s.Scheduler, err = core.New(conn, &o)
+	pod, err := core.New(conn, &o)
 	must(t, err)
+	s.Client = admin.New(pod)
 	s.Handle("work", func(ctx context.Context, r core.Run) error {
 		s.mu.Lock()
 		s.runs = append(s.runs, r)

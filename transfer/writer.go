@@ -10,7 +10,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A writer writes a backup file.
@@ -40,7 +40,7 @@ func newWriter(w io.Writer, h header) (*writer, error) {
 // window is the size of the compression window. It bounds the memory of both writer and reader.
 const window = 4 << 20
 
-func (w *writer) write(it *core.Item) error {
+func (w *writer) write(it *admintype.Item) error {
 	w.buffer = appendItem(w.buffer[:0], it)
 	return w.frame(w.buffer)
 }

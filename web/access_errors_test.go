@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -49,7 +50,7 @@ func TestHeavy_StoreErrorsNameNoOtherTeam(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newTeams(t)
 		for name, scope := range scopes {
-			header := b.as(name, core.RoleViewer, scope)
+			header := b.as(name, admintype.RoleViewer, scope)
 			for _, r := range routeTable() {
 				if r.method != http.MethodGet || r.public {
 					continue

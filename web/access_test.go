@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -22,10 +24,10 @@ import (
 const otherTeam = "zebra"
 
 // scopes yields three scopes by name. The first is the only one that includes the team's group.
-func scopes(yield func(string, core.Grant) bool) {
-	_ = yield("prefix", core.Grant{Prefixes: []string{"ours/", "work~"}}) &&
-		yield("queue", core.Grant{Queues: []string{core.DefaultQueue}, Handlers: []string{"work"}}) &&
-		yield("handler", core.Grant{Handlers: []string{"work"}})
+func scopes(yield func(string, admintype.Grant) bool) {
+	_ = yield("prefix", admintype.Grant{Prefixes: []string{"ours/", "work~"}}) &&
+		yield("queue", admintype.Grant{Queues: []string{core.DefaultQueue}, Handlers: []string{"work"}}) &&
+		yield("handler", admintype.Grant{Handlers: []string{"work"}})
 }
 
 // newTeams returns a fixture with a job, a task, a calendar and an audit entry for each team. The other
@@ -50,10 +52,10 @@ func newTeams(t *testing.T) *fixture {
 }
 
 // as returns the Authorization header of a new token.
-func (b *fixture) as(name string, role core.Role, g core.Grant) []string {
+func (b *fixture) as(name string, role admintype.Role, g admintype.Grant) []string {
 	b.t.Helper()
 	g.Role = role
-	secret, err := b.s.CreateToken(b.t.Context(), core.Token{Name: name, Grant: g})
+	secret, err := admin.New(b.s).CreateToken(b.t.Context(), admintype.Token{Name: name, Grant: g})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -104,7 +106,7 @@ func TestHeavy_EveryRouteWithEveryRole(t *testing.T) {
 	t.Parallel()
 	for _, r := range routeTable() {
 		need := r.operation.Role()
-		if r.public != (r.path == "/session") || r.public != (need == 0) || !r.public && r.method != http.MethodGet && need == core.RoleViewer {
+		if r.public != (r.path == "/session") || r.public != (need == 0) || !r.public && r.method != http.MethodGet && need == admintype.RoleViewer {
 			t.Errorf("%s %s has no valid access rule", r.method, r.path)
 		}
 		if !r.public {
@@ -127,7 +129,7 @@ func checkRoute(t *testing.T, r *route) {
 	}
 	before, _ := b.s.Job(t.Context(), otherTeam+"/job")
 	shared := r.method == http.MethodGet && (r.path == pathCal || r.path == "/groups/{name}") // every viewer may read these
-	for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
+	for role := admintype.RoleViewer; role <= admintype.RoleAdmin; role++ {
 		for name, scope := range scopes {
 			header := b.as(name+"-"+role.String(), role, scope)
 			if inside != outside || insideBody != outsideBody {
@@ -138,7 +140,7 @@ func checkRoute(t *testing.T, r *route) {
 			}
 			// Calendars and groups have no queue or handler, and these scopes never cover the whole cluster.
 			byName := r.path == pathCal || r.path == pathGroupOverride
-			allowed := role >= need && need != core.RoleAdmin && (!byName || r.method == http.MethodGet || name == "prefix")
+			allowed := role >= need && need != admintype.RoleAdmin && (!byName || r.method == http.MethodGet || name == "prefix")
 			w := b.stream(r.method, inside, insideBody, header)
 			if (w.Code == http.StatusForbidden) == allowed || w.Code >= http.StatusInternalServerError || strings.Contains(w.Body.String(), otherTeam) {
 				t.Errorf("%v, inside the %s scope: %d %s", role, name, w.Code, w.Body)
@@ -149,8 +151,8 @@ func checkRoute(t *testing.T, r *route) {
 	if after, _ := b.s.Job(t.Context(), otherTeam+"/job"); after.Version != before.Version {
 		t.Errorf("the other team's job has changed: %+v", after)
 	}
-	for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
-		if w := b.stream(r.method, outside, outsideBody, b.as(role.String(), role, core.Grant{})); (w.Code == http.StatusForbidden) == (role >= need) {
+	for role := admintype.RoleViewer; role <= admintype.RoleAdmin; role++ {
+		if w := b.stream(r.method, outside, outsideBody, b.as(role.String(), role, admintype.Grant{})); (w.Code == http.StatusForbidden) == (role >= need) {
 			t.Errorf("%v without a scope: %d %s", role, w.Code, w.Body)
 		}
 	}
@@ -194,12 +196,12 @@ func fill(v reflect.Value) bool {
 		to.Action, to.State = core.DeleteTasks, core.TaskFailed
 	case *core.Calendar:
 		*to = core.Calendar{Name: otherTeam, Days: []core.DayOff{{Day: 12000}}}
-	case *core.Hold:
+	case *admintype.Hold:
 		to.Reason = "test"
 	case *core.Override:
 		*to = core.Override{Group: otherTeam + "/group", Hold: true}
-	case *core.Token:
-		to.Name, to.Role = "new", core.RoleAdmin
+	case *admintype.Token:
+		to.Name, to.Role = "new", admintype.RoleAdmin
 	default:
 		return v.Kind() == reflect.Struct && v.FieldByName("Job").IsValid() && fill(v.FieldByName("Job"))
 	}
@@ -212,7 +214,7 @@ func TestEveryCallWithEveryRole(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newTeams(t)
 		before, _ := b.s.Job(t.Context(), otherTeam+"/job")
-		for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
+		for role := admintype.RoleViewer; role <= admintype.RoleAdmin; role++ {
 			for name, scope := range scopes {
 				c := reflect.ValueOf(b.remote(b.as(name+"-"+role.String(), role, scope)))
 				for m := range c.Type().Methods() {
@@ -237,10 +239,10 @@ func TestEveryCallWithEveryRole(t *testing.T) {
 		if n, err := b.s.CountFailedTasks(t.Context(), 9); n != 1 {
 			t.Errorf("the other team has %d failed tasks instead of 1: %v", n, err)
 		}
-		tokens, _ := b.s.Tokens(t.Context())
+		tokens, _ := admin.New(b.s).Tokens(t.Context())
 		calendars, _ := b.s.Calendars(t.Context())
-		m, _ := b.s.Maintenance(t.Context())
-		if after.Version != before.Version || len(calendars)+len(m.Holds)+len(m.Overrides) > 0 || slices.ContainsFunc(tokens, func(t core.Token) bool { return t.Name == "new" }) {
+		m, _ := admin.New(b.s).Maintenance(t.Context())
+		if after.Version != before.Version || len(calendars)+len(m.Holds)+len(m.Overrides) > 0 || slices.ContainsFunc(tokens, func(t admintype.Token) bool { return t.Name == "new" }) {
 			t.Errorf("a call had an effect outside its scope: %+v %v %v %v", after, tokens, calendars, m)
 		}
 	})
@@ -289,8 +291,8 @@ func TestIndirectAccess(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newTeams(t)
-		scope := core.Grant{Prefixes: []string{"ours/"}, Queues: []string{core.DefaultQueue}}
-		editor, operator := b.as("editor", core.RoleEditor, scope), b.as("operator", core.RoleOperator, scope)
+		scope := admintype.Grant{Prefixes: []string{"ours/"}, Queues: []string{core.DefaultQueue}}
+		editor, operator := b.as("editor", admintype.RoleEditor, scope), b.as("operator", admintype.RoleOperator, scope)
 		const days = `{"days": [{"day": "2001-01-01"}]}`
 		b.read("PUT", "/api/v1/calendars/ours~used", days, editor...)
 		user := hourly(otherTeam+"/user", "bad")
@@ -316,10 +318,10 @@ func TestIndirectAccess(t *testing.T) {
 				t.Errorf("%s %s %s: %d, want %d: %s", c.method, c.path, c.body, w.Code, c.want, w.Body)
 			}
 		}
-		if w := b.send("GET", "/metrics", "", b.as("prefix", core.RoleViewer, core.Grant{Prefixes: scope.Prefixes})...); w.Code != http.StatusForbidden {
+		if w := b.send("GET", "/metrics", "", b.as("prefix", admintype.RoleViewer, admintype.Grant{Prefixes: scope.Prefixes})...); w.Code != http.StatusForbidden {
 			t.Errorf("a scoped token without a queue reads the metrics: %d", w.Code)
 		}
-		if all, ours := b.read("GET", "/api/v1/overview", "", b.as("all", core.RoleViewer, core.Grant{})...), b.read("GET", "/api/v1/overview", "", editor...); all["jobs"] != 3.0 || ours["jobs"] != 1.0 || ours["failed_tasks"] != 0.0 {
+		if all, ours := b.read("GET", "/api/v1/overview", "", b.as("all", admintype.RoleViewer, admintype.Grant{})...), b.read("GET", "/api/v1/overview", "", editor...); all["jobs"] != 3.0 || ours["jobs"] != 1.0 || ours["failed_tasks"] != 0.0 {
 			t.Errorf("the counts are %v without a scope, and %v with one", all["jobs"], ours)
 		}
 	})
@@ -330,7 +332,7 @@ func TestRevocationEndsStreams(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Token: "shared"})
-		header := b.as("ci", core.RoleViewer, core.Grant{})
+		header := b.as("ci", admintype.RoleViewer, admintype.Grant{})
 		browser := b.signIn(strings.TrimPrefix(header[1], "Bearer "))
 		ended := make(chan time.Time)
 		for _, h := range [][]string{header, browser} {
@@ -339,7 +341,7 @@ func TestRevocationEndsStreams(t *testing.T) {
 		time.Sleep(time.Minute)
 		other, err := core.New(b.store, nil)
 		if err == nil {
-			err = other.RevokeToken(t.Context(), "ci")
+			err = admin.New(other).RevokeToken(t.Context(), "ci")
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -354,7 +356,7 @@ func TestRevocationEndsStreams(t *testing.T) {
 			t.Errorf("a revoked token: %d", w.Code)
 		}
 		b.read("GET", "/api/v1/tokens", "", "Authorization", "Bearer shared")
-		b.read("GET", "/api/v1/jobs", "", (&fixture{t: t, s: other}).as("at-once", core.RoleViewer, core.Grant{})...)
+		b.read("GET", "/api/v1/jobs", "", (&fixture{t: t, s: other}).as("at-once", admintype.RoleViewer, admintype.Grant{})...)
 	})
 }
 
@@ -363,11 +365,11 @@ func TestProxyIdentity(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Identity: func(r *http.Request) (string, []string) { return r.Header.Get("U"), strings.Fields(r.Header.Get("G")) }})
 		b.put(hourly("a/job", "work"), hourly("b/job", "work"))
-		for _, token := range []core.Token{
-			{Name: "team-a", Groups: []string{"a"}, Role: core.RoleOperator, Prefixes: []string{"a/"}},
-			{Name: "auditor", Users: []string{"ann"}, Role: core.RoleViewer, Expires: time.Now().Add(time.Minute)},
+		for _, token := range []admintype.Token{
+			{Name: "team-a", Groups: []string{"a"}, Role: admintype.RoleOperator, Prefixes: []string{"a/"}},
+			{Name: "auditor", Users: []string{"ann"}, Role: admintype.RoleViewer, Expires: time.Now().Add(time.Minute)},
 		} {
-			if secret, err := b.s.CreateToken(t.Context(), token); secret != "" || err != nil {
+			if secret, err := admin.New(b.s).CreateToken(t.Context(), token); secret != "" || err != nil {
 				t.Fatal(secret, err)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -15,8 +16,8 @@ func TestBlockedJoinRespectsScopes(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
 		b.put(hourly("theirs/unlinked", "work"),
 			core.Job{ID: "ours/report", Handler: "work", Schedule: core.Manual(), Requires: []string{"theirs/unlinked", "theirs/gone", "ours/gone"}})
-		all := b.as("all", core.RoleViewer, core.Grant{})
-		ours := b.as("ours", core.RoleViewer, core.Grant{Prefixes: []string{"ours/"}})
+		all := b.as("all", admintype.RoleViewer, admintype.Grant{})
+		ours := b.as("ours", admintype.RoleViewer, admintype.Grant{Prefixes: []string{"ours/"}})
 		for _, c := range []struct {
 			user []string
 			want string

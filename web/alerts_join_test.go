@@ -5,15 +5,17 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
 func TestBlockedJoinsHaveSeparateAlerts(t *testing.T) {
 	t.Parallel()
-	join := func(id, missing string, succeeded ...core.UpstreamSuccess) core.JobStatus {
-		return core.JobStatus{ID: id, Join: &core.JoinStatus{Missing: []string{missing}, Succeeded: succeeded}}
+	join := func(id, missing string, succeeded ...jobtype.UpstreamSuccess) core.JobStatus {
+		return core.JobStatus{ID: id, Join: &jobtype.JoinStatus{Missing: []string{missing}, Succeeded: succeeded}}
 	}
-	x := health.NewCluster(&core.Survey{Jobs: []core.JobStatus{join("r1", "e1"), join("r2", "e2", core.UpstreamSuccess{}), join("r3", "unknown")}})
+	x := health.NewCluster(&admin.Survey{Jobs: []core.JobStatus{join("r1", "e1"), join("r2", "e2", jobtype.UpstreamSuccess{}), join("r3", "unknown")}})
 	x.Required = health.KnownJobs{"e1": nil, "e2": nil}
 	var got []string
 	for _, a := range alertsOf(x.Problems()) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestPodAlertsAreGrouped(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
-	x := health.NewCluster(&core.Survey{Now: now})
+	x := health.NewCluster(&admin.Survey{Now: now})
 	for i := range 9 {
 		x.Pods = append(x.Pods, core.Pod{Name: fmt.Sprintf("p%d", i), Session: fmt.Sprint(i), Beat: now.Add(-time.Minute), Slots: 4})
 	}

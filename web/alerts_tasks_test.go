@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -42,9 +43,9 @@ func TestOverdueTasksRaiseAnAlert(t *testing.T) {
 func TestOverdueTasksWithASuitablePod(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	x := &core.Survey{
+	x := &admin.Survey{
 		Now: now, Pods: []core.Pod{{Beat: now, Slots: 1, Queues: []string{core.DefaultQueue}, Handlers: []string{"work"}}},
-		OverdueTasks: []core.OverdueTasks{{Oldest: core.JobStatus{Job: hourly("work~a", "work"), Next: now.Add(-time.Minute - time.Second)}, Count: 1, Since: now.Add(-time.Minute - time.Second)}},
+		OverdueTasks: []admin.OverdueTasks{{Oldest: core.JobStatus{Job: hourly("work~a", "work"), Next: now.Add(-time.Minute - time.Second)}, Count: 1, Since: now.Add(-time.Minute - time.Second)}},
 	}
 	if got := alertsOf(health.NewCluster(x).Problems()); len(got) != 1 || got[0].Title != "At least 1 task is stalled" || got[0].Severity != health.Severe {
 		t.Errorf("alerts: %+v", got)

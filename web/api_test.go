@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -316,7 +317,7 @@ func TestFilter(t *testing.T) {
 func TestUnreadableJob(t *testing.T) {
 	t.Parallel()
 	j := core.JobStatus{ID: "a", Schedule: core.Cron("0 9 * * *", "Mars/Base"), Problem: "no such zone"}
-	x := newSnapshot(&core.Survey{Now: time.Now(), Jobs: []core.JobStatus{j}}, time.Now())
+	x := newSnapshot(&admin.Survey{Now: time.Now(), Jobs: []core.JobStatus{j}}, time.Now())
 	x.problems = x.Problems()
 	x.health = []health.Health{x.Health(&j)}
 	if o := x.summary(); len(o.Needs) != 1 || o.Needs[0].Kind != health.StateUnreadable || o.Needs[0].Detail != "no such zone" {

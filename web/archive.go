@@ -63,7 +63,7 @@ func (q *request) logQuery() (archive.LogQuery, error) {
 	if q.api.opts.Archive == nil {
 		return want, errNoArchive
 	}
-	tail, err := explain.ReadLog(q.Context(), q.api.s, t)
+	tail, err := explain.ReadLog(q.Context(), q.api.s.Scheduler, t)
 	if err != nil {
 		return want, nil //nolint:nilerr // the archive outlives the job and its history
 	}

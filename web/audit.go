@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // An auditList is one page of the audit log.
 type auditList struct {
-	Entries []core.AuditEntry `json:"entries"`
-	After   string            `json:"after,omitempty"` // cursor of the next page
+	Entries []admintype.AuditEntry `json:"entries"`
+	After   string                 `json:"after,omitempty"` // cursor of the next page
 }
 
 func (q *request) auditLog() (any, error) {
@@ -21,8 +22,8 @@ func (q *request) auditLog() (any, error) {
 	if err := errors.Join(badLimit, badSince, err); err != nil {
 		return nil, err
 	}
-	want := core.AuditQuery{Job: q.query.Get("job"), By: q.query.Get("by"), Since: since, Until: at.until()}
-	entries, after, err := pageAfter(at, limit, q.api.s.Audit(q.Context(), want), func(e *core.AuditEntry) time.Time { return e.Time })
+	want := admintype.AuditQuery{Job: q.query.Get("job"), By: q.query.Get("by"), Since: since, Until: at.until()}
+	entries, after, err := pageAfter(at, limit, q.api.s.Audit(q.Context(), want), func(e *admintype.AuditEntry) time.Time { return e.Time })
 	return &auditList{Entries: entries, After: after}, err
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/rpc"
 )
@@ -19,9 +21,9 @@ import (
 // A user is the authenticated client of a request.
 type user struct {
 	name      string // empty if unknown
-	access    core.Access
-	revocable bool       // the access comes from named tokens
-	token     core.Token // the named token whose secret the client has sent, if any
+	access    admin.Access
+	revocable bool            // the access comes from named tokens
+	token     admintype.Token // the named token whose secret the client has sent, if any
 
 	unconfirmed bool // the store has not responded, so the access is that of an earlier request
 }
@@ -49,16 +51,16 @@ var (
 )
 
 // everything returns the access of a client without a scope.
-func everything(write bool) core.Access { //nolint:revive // mirrors Options.User
+func everything(write bool) admin.Access { //nolint:revive // mirrors Options.User
 	if write {
-		return core.Access{{Role: core.RoleAdmin}}
+		return admin.Access{{Role: admintype.RoleAdmin}}
 	}
-	return core.Access{{Role: core.RoleViewer}}
+	return admin.Access{{Role: admintype.RoleViewer}}
 }
 
 // authorize returns an error unless the user has the role for at least some jobs. The Scheduler checks
 // the scope. No user has the zero role.
-func (u *user) authorize(role core.Role) error {
+func (u *user) authorize(role admintype.Role) error {
 	switch {
 	case role != 0 && u.access.Allows(role):
 		return nil
@@ -111,7 +113,7 @@ func (a *api) authenticate(next http.Handler) http.Handler {
 			w.Header().Set(rpc.TokenCreatedHeader, u.token.Created.UTC().Format(time.RFC3339))
 			w.Header().Set(rpc.TokenExpiresHeader, u.token.Expires.UTC().Format(time.RFC3339))
 		}
-		ctx, cancel := context.WithCancelCause(core.WithAccess(context.WithValue(r.Context(), userKey{}, u), u.access))
+		ctx, cancel := context.WithCancelCause(admin.WithAccess(context.WithValue(r.Context(), userKey{}, u), u.access))
 		defer cancel(nil)
 		if u.revocable {
 			go a.watchAccess(r.Clone(ctx), u.access, cancel)
@@ -122,7 +124,7 @@ func (a *api) authenticate(next http.Handler) http.Handler {
 
 // watchAccess cancels a long request, such as a stream, when its credentials lose their access. It
 // returns when the request's context ends.
-func (a *api) watchAccess(r *http.Request, access core.Access, cancel context.CancelCauseFunc) {
+func (a *api) watchAccess(r *http.Request, access admin.Access, cancel context.CancelCauseFunc) {
 	for ctxtime.Sleep(r.Context(), time.Second) {
 		// While the store is down, the request cannot read anything new either.
 		if u, err := a.identify(r); matchesNoToken(err) || err == nil && !reflect.DeepEqual(u.access, access) {
@@ -139,46 +141,54 @@ func requiresAuth(path string) bool {
 
 // identify returns the user of a request. It returns a [credentialsError] if the request is not
 // authenticated.
-func (a *api) identify(r *http.Request) (user, error) {
+func (a *api) identify(r *http.Request) (user, error) { return a.identifyWith(a.s, r) }
+
+// A tokenChecker looks up the named tokens.
+type tokenChecker interface {
+	Authenticate(ctx context.Context, secret string) (admintype.Token, error)
+	AccessOf(ctx context.Context, user string, groups []string) (admin.Access, error)
+}
+
+func (a *api) identifyWith(tokens tokenChecker, r *http.Request) (user, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	u, err := a.credentials(ctx, r)
+	u, err := a.credentials(ctx, tokens, r)
 	if a.opts.ReadOnly {
 		u.access = slices.Clone(u.access)
 		for i := range u.access {
-			u.access[i].Role = core.RoleViewer
+			u.access[i].Role = admintype.RoleViewer
 		}
 	}
 	return u, err
 }
 
-func (a *api) credentials(ctx context.Context, r *http.Request) (user, error) {
+func (a *api) credentials(ctx context.Context, tokens tokenChecker, r *http.Request) (user, error) {
 	o := &a.opts
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	bearer := strings.EqualFold(scheme, "Bearer") // RFC 9110 makes the scheme case-insensitive and allows extra spaces
 	switch token = strings.TrimLeft(token, " "); {
-	case bearer && strings.HasPrefix(token, core.TokenPrefix):
-		return a.byToken(ctx, token)
+	case bearer && strings.HasPrefix(token, admin.TokenPrefix):
+		return a.byToken(ctx, tokens, token)
 	case o.Identity != nil:
-		return a.byIdentity(ctx, r)
+		return a.byIdentity(ctx, tokens, r)
 	case o.User != nil:
 		name, write := o.User(r)
 		return user{name: sanitizeName(name), access: everything(write)}, nil
 	case o.Trust != nil && o.Trust(r):
 		return user{access: everything(true)}, nil
 	case bearer:
-		return a.byToken(ctx, token)
+		return a.byToken(ctx, tokens, token)
 	}
-	return a.byCookie(ctx, r)
+	return a.byCookie(ctx, tokens, r)
 }
 
 // byIdentity returns the user that a reverse proxy has authenticated.
-func (a *api) byIdentity(ctx context.Context, r *http.Request) (user, error) {
+func (a *api) byIdentity(ctx context.Context, tokens tokenChecker, r *http.Request) (user, error) {
 	name, groups := a.opts.Identity(r)
 	if name == "" {
 		return user{}, errNoUser
 	}
-	access, err := a.s.AccessOf(ctx, name, groups)
+	access, err := tokens.AccessOf(ctx, name, groups)
 	if err == nil && len(access) == 0 {
 		err = fmt.Errorf("%w: no token names the user %q or one of the user's groups %q; an administrator can add one with belfry token create --user or --group",
 			core.ErrForbidden, sanitizeName(name), groups)

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/base/lastverified"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // During an outage, a scrape with a named token waits for the token check, for the cluster-wide
@@ -19,8 +19,8 @@ const (
 // identifyScraper is like identify, but for /metrics, which must be able to report that the store
 // is down. If the store cannot confirm a named token in time, the token's last verification applies.
 func (a *api) identifyScraper(r *http.Request) (user, error) {
-	offline := r.WithContext(lastverified.With(r.Context()))
-	switch u, err := a.identify(offline); {
+	offline := admin.LastVerified{Client: a.s}
+	switch u, err := a.identifyWith(offline, r); {
 	case err != nil:
 		return a.identify(r)
 	case !u.revocable: // the credentials do not depend on the store
@@ -46,7 +46,7 @@ func (a *api) identifyScraper(r *http.Request) (user, error) {
 	case <-time.After(tokenCheckTimeout):
 	}
 
-	u, err := a.identify(offline) // the token may have expired or been revoked during the wait
+	u, err := a.identifyWith(offline, r) // the token may have expired or been revoked during the wait
 	u.unconfirmed = true
 	return u, err
 }

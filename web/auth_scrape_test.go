@@ -11,6 +11,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
@@ -24,7 +26,7 @@ type outageFixture struct {
 	secrets map[string]string // by token name
 }
 
-func newOutageFixture(t *testing.T, fault faultstore.Rule, opts Options, tokens ...core.Token) *outageFixture {
+func newOutageFixture(t *testing.T, fault faultstore.Rule, opts Options, tokens ...admintype.Token) *outageFixture {
 	t.Helper()
 	store := memory.New()
 	t.Cleanup(func() { store.Close() })
@@ -39,8 +41,8 @@ func newOutageFixture(t *testing.T, fault faultstore.Rule, opts Options, tokens 
 	}
 	b.fixture = fixture{t: t, s: s, handler: Handler(s, &opts)}
 	for _, token := range tokens {
-		token.Role = core.RoleAdmin
-		if b.secrets[token.Name], err = b.other.CreateToken(t.Context(), token); err != nil {
+		token.Role = admintype.RoleAdmin
+		if b.secrets[token.Name], err = admin.New(b.other).CreateToken(t.Context(), token); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -77,18 +79,18 @@ func TestVerifiedTokenReadsMetricsWhileTheStoreIsDown(t *testing.T) {
 			t.Parallel()
 			bubble.Test(t, func(t *testing.T) {
 				b := newOutageFixture(t, fault, Options{Trust: nobody},
-					core.Token{Name: "used"}, core.Token{Name: "unused"}, core.Token{Name: "revoked-here"}, core.Token{Name: "revoked-elsewhere"},
-					core.Token{Name: "expiring", Expires: time.Now().Add(time.Minute)},
-					core.Token{Name: "team", Queues: []string{"mail"}},
-					core.Token{Name: "no-queue", Prefixes: []string{"mail/"}})
-				b.secrets["guessed"] = core.TokenPrefix + "used_guess"
+					admintype.Token{Name: "used"}, admintype.Token{Name: "unused"}, admintype.Token{Name: "revoked-here"}, admintype.Token{Name: "revoked-elsewhere"},
+					admintype.Token{Name: "expiring", Expires: time.Now().Add(time.Minute)},
+					admintype.Token{Name: "team", Queues: []string{"mail"}},
+					admintype.Token{Name: "no-queue", Prefixes: []string{"mail/"}})
+				b.secrets["guessed"] = admin.TokenPrefix + "used_guess"
 				b.wantStatus(http.StatusOK, "/api/v1/me", "used", "revoked-here", "revoked-elsewhere", "expiring", "team", "no-queue")
-				if err := b.other.RevokeToken(t.Context(), "revoked-elsewhere"); err != nil {
+				if err := admin.New(b.other).RevokeToken(t.Context(), "revoked-elsewhere"); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(3 * time.Second)
 				b.wantStatus(http.StatusOK, "/metrics", "used") // the server reads all tokens
-				if err := b.s.RevokeToken(t.Context(), "revoked-here"); err != nil {
+				if err := admin.New(b.s).RevokeToken(t.Context(), "revoked-here"); err != nil {
 					t.Fatal(err)
 				}
 
@@ -122,7 +124,7 @@ func TestProxyUserReadsMetricsWhileTheStoreIsDown(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		identity := func(r *http.Request) (string, []string) { return r.Header.Get("Remote-User"), nil }
 		b := newOutageFixture(t, faultstore.Rule{Methods: faultstore.Requests, Refuse: errStoreDown}, Options{Identity: identity},
-			core.Token{Name: "monitoring", Users: []string{"prometheus"}})
+			admintype.Token{Name: "monitoring", Users: []string{"prometheus"}})
 		scrape := func(user string) int { return b.send("GET", "/metrics", "", "Remote-User", user).Code }
 		before := scrape("prometheus")
 		b.broken.Store(true)
@@ -141,9 +143,9 @@ func TestSlowStoreStillRevokesTheTokenOfAScrape(t *testing.T) {
 			time.Sleep(2 * tokenCheckTimeout)
 			c.Err = c.Ctx.Err()
 		}
-		b := newOutageFixture(t, faultstore.Rule{Methods: faultstore.List, Before: slow}, Options{Trust: nobody}, core.Token{Name: "old"})
+		b := newOutageFixture(t, faultstore.Rule{Methods: faultstore.List, Before: slow}, Options{Trust: nobody}, admintype.Token{Name: "old"})
 		b.wantStatus(http.StatusOK, "/metrics", "old")
-		if err := b.other.RevokeToken(t.Context(), "old"); err != nil {
+		if err := admin.New(b.other).RevokeToken(t.Context(), "old"); err != nil {
 			t.Fatal(err)
 		}
 		b.broken.Store(true)

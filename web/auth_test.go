@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -156,7 +156,7 @@ func TestHandlerRefusesByDefault(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"))
-		named := b.as("ops", core.RoleAdmin, core.Grant{})
+		named := b.as("ops", admintype.RoleAdmin, admintype.Grant{})
 		for _, opts := range []*Options{nil, {}, {ReadOnly: true}, {Trust: nobody}} {
 			b.handler = Handler(b.s, opts)
 			for request, want := range map[string]int{

@@ -259,7 +259,7 @@ func (q *request) removeCalendar() (any, error) {
 // scanError explains the error of a calendar change that ran out of time while it read all jobs.
 // It returns any other error unchanged.
 func (q *request) scanError(err error, effect, command string) error {
-	if err == nil || !errors.Is(q.Context().Err(), context.DeadlineExceeded) || errors.Is(err, core.ErrUncertain) || !clusterwatch.Responds(q.Context(), q.api.s) {
+	if err == nil || !errors.Is(q.Context().Err(), context.DeadlineExceeded) || errors.Is(err, core.ErrUncertain) || !clusterwatch.Responds(q.Context(), q.api.s.Scheduler) {
 		return err
 	}
 	return &unfinishedError{

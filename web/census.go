@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
 // A censusResponse marks a response as incomplete, and gives the age of its counts. Only a cluster
-// with more than [core.MaxSurvey] jobs has one.
+// with more than [admin.MaxSurvey] jobs has one.
 type censusResponse struct {
 	Jobs      int       `json:"jobs"`
 	Counted   time.Time `json:"counted,omitzero"`    // when the count began; absent until the first count has finished
@@ -21,7 +22,7 @@ type censusResponse struct {
 	StoppedEarly bool `json:"stopped_early,omitempty"` // a search has not read all jobs, although its page has room
 }
 
-// These sorts of notable jobs appear in [core.Census.Truncated], besides the names of job states.
+// These sorts of notable jobs appear in [admin.Census.Truncated], besides the names of job states.
 const (
 	sortUnusual  = "unusual"
 	sortUpstream = "upstream"
@@ -55,7 +56,9 @@ func (x *snapshot) holdsAll(state string) bool {
 	sorts := []string{health.StateRunning, sortUnusual}
 	switch state {
 	case health.StateUnserved:
-		return !slices.ContainsFunc(x.OtherJobs(), func(c core.JobCount) bool { return c.Handler == "" && c.Waiting+c.Failing > 0 || x.AnyUnserved(&c) })
+		return !slices.ContainsFunc(x.OtherJobs(), func(c admintype.JobCount) bool {
+			return c.Handler == "" && c.Waiting+c.Failing > 0 || x.AnyUnserved(&c)
+		})
 	case health.StateFailing, health.StatePaused, health.StateOverdue:
 		sorts = []string{state}
 	case health.StateUnreadable, health.StateSkipping:

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -17,14 +19,14 @@ func TestTokenErrorsDiffer(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
 		secrets := map[string]string{}
 		for _, name := range []string{"expired", "revoked"} {
-			token := core.Token{Name: name, Role: core.RoleViewer, Expires: time.Now().Add(time.Minute)}
-			secret, err := b.s.CreateToken(t.Context(), token)
+			token := admintype.Token{Name: name, Role: admintype.RoleViewer, Expires: time.Now().Add(time.Minute)}
+			secret, err := admin.New(b.s).CreateToken(t.Context(), token)
 			if err != nil {
 				t.Fatal(err)
 			}
 			secrets[name] = secret
 		}
-		if err := b.s.RevokeToken(t.Context(), "revoked"); err != nil {
+		if err := admin.New(b.s).RevokeToken(t.Context(), "revoked"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute + time.Second)
@@ -65,7 +67,7 @@ func TestClientURLWithAPIPath(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
-		header := b.as("ci", core.RoleViewer, core.Grant{})
+		header := b.as("ci", admintype.RoleViewer, admintype.Grant{})
 		handler := b.handler
 		for _, mount := range []string{"", "/cron", "/api/v1"} {
 			b.handler = http.StripPrefix(mount, handler)

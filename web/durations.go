@@ -51,7 +51,7 @@ func (q *request) durations() (any, error) {
 	}
 
 	r := &chartReader{stored: map[string]core.Outcome{}}
-	storeErr := r.readStore(q.Context(), q.api.s, core.OutcomeQuery{Job: q.id(), Since: since, Until: until})
+	storeErr := r.readStore(q.Context(), q.api.s.Scheduler, core.OutcomeQuery{Job: q.id(), Since: since, Until: until})
 	if storeErr != nil && !errors.Is(storeErr, core.ErrNotFound) {
 		return nil, storeErr
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
 
@@ -32,7 +34,7 @@ func (q *request) taskGroups() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	query := core.GroupQuery{Name: q.query.Get("name"), Prefix: q.query.Get("prefix"), Queue: q.query.Get("queue"), Limit: limit}
+	query := admin.GroupQuery{Name: q.query.Get("name"), Prefix: q.query.Get("prefix"), Queue: q.query.Get("queue"), Limit: limit}
 	list, err := q.api.s.Groups(q.Context(), query)
 	for i := range list.Groups {
 		if task := list.Groups[i].Blocking; task != nil {
@@ -44,11 +46,11 @@ func (q *request) taskGroups() (any, error) {
 
 func (q *request) groups() (any, error) {
 	x := q.seen
-	counts := map[string]core.GroupCount{}
+	counts := map[string]admintype.GroupCount{}
 	for i := range x.Jobs {
 		if j := &x.Jobs[i]; j.Group != "" {
 			c := counts[j.Group]
-			c.Add(&j.Job)
+			admin.AddToGroup(&c, &j.Job)
 			counts[j.Group] = c
 		}
 	}

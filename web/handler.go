@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/metrics"
 )
@@ -25,7 +26,7 @@ type Options struct {
 	Trust func(*http.Request) bool
 
 	// Identity is an optional function that returns the authenticated user of a request and the user's
-	// groups. The user gets the access of the tokens that name the user or a group (see [core.Token]).
+	// groups. The user gets the access of the tokens that name the user or a group (see [admintype.Token]).
 	// A request without a user is rejected. Identity replaces User and the shared tokens.
 	Identity func(*http.Request) (name string, groups []string)
 
@@ -79,7 +80,7 @@ var dashboard embed.FS
 
 // An api serves the HTTP API for one scheduler's cluster.
 type api struct {
-	s         *core.Scheduler
+	s         *admin.Client
 	opts      Options
 	snapshots *scopedSnapshots
 	streams   chan struct{} // semaphore that limits the open streams
@@ -98,16 +99,16 @@ const maxStreams = 256
 //   - the Prometheus metrics at /metrics
 //
 // The API and the metrics refuse every client that opts does not admit, unless the client has a
-// named token (see [core.Scheduler.CreateToken]). The opts argument may be nil.
+// named token (see [admin.Client.CreateToken]). The opts argument may be nil.
 func Handler(s *core.Scheduler, opts *Options) http.Handler {
-	a := &api{s: s, streams: make(chan struct{}, maxStreams), charts: make(chan struct{}, maxChartReaders)}
+	a := &api{s: admin.New(s), streams: make(chan struct{}, maxStreams), charts: make(chan struct{}, maxChartReaders)}
 	if opts != nil {
 		a.opts = *opts
 	}
 	if a.opts.Logger == nil {
 		a.opts.Logger = slog.Default()
 	}
-	a.snapshots = &scopedSnapshots{all: newSnapshotCache(clusterwatch.NewReader(s, a.opts.Check))}
+	a.snapshots = &scopedSnapshots{all: newSnapshotCache(clusterwatch.NewReader(a.s, a.opts.Check))}
 	if a.opts.Metrics == nil {
 		a.opts.Metrics = metrics.New()
 	}

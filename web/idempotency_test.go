@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -30,7 +32,7 @@ func TestHeavy_OnlyARepeatedRequestIsDeduplicated(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			b := newFixture(t, Options{Token: "the-shared-token"})
 			b.put(core.Job{ID: "a", Handler: "work", Schedule: core.Manual(), Params: []core.Param{{Name: "n"}}})
-			secret, err := b.s.CreateToken(t.Context(), core.Token{Name: "app", Role: core.RoleEditor})
+			secret, err := admin.New(b.s).CreateToken(t.Context(), admintype.Token{Name: "app", Role: admintype.RoleEditor})
 			if err != nil {
 				t.Fatal(err)
 			}

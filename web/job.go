@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -23,32 +24,32 @@ type jobResponse struct {
 	Health     health.Health      `json:"health"`
 	Pending    []core.RunStatus   `json:"pending"`
 	Recent     []core.Outcome     `json:"recent"`
-	Fills      []core.Fill        `json:"fills"`
+	Fills      []jobtype.Fill     `json:"fills"`
 	Counts     core.Counts        `json:"counts"`
 	Ahead      []explain.FireTime `json:"ahead"`
 	Off        []explain.FireTime `json:"off"` // first excluded fire time and name of each excluded date within Ahead
 	Next       time.Time          `json:"next,omitzero"`
 	Paused     *core.Paused       `json:"paused,omitempty"`
-	Source     *core.Source       `json:"source,omitempty"` // job file that defined the job
-	Acts       []core.Act         `json:"acts"`             // latest audit entries, newest first
+	Source     *jobtype.Source    `json:"source,omitempty"` // job file that defined the job
+	Acts       []jobtype.Act      `json:"acts"`             // latest audit entries, newest first
 	Defined    time.Time          `json:"defined,omitzero"` // when the current definition took effect
 
-	TaskState  core.TaskState          `json:"task_state,omitempty"`
-	Skips      []core.Skip             `json:"skips,omitempty"` // skips that can still be cancelled
-	Checkpoint core.Payload            `json:"checkpoint,omitzero"`
-	Downstream *core.DownstreamBacklog `json:"downstream,omitempty"`
-	PodFailure *core.PodFailure        `json:"pod_failure,omitempty"`
-	Streak     *core.FailureStreak     `json:"failure_streak,omitempty"` // unlike Health, also while the job is paused
-	Upstream   []upstreamJob           `json:"upstream,omitempty"`
-	Group      *core.GroupStatus       `json:"group_status,omitempty"`
+	TaskState  core.TaskState             `json:"task_state,omitempty"`
+	Skips      []jobtype.Skip             `json:"skips,omitempty"` // skips that can still be cancelled
+	Checkpoint core.Payload               `json:"checkpoint,omitzero"`
+	Downstream *jobtype.DownstreamBacklog `json:"downstream,omitempty"`
+	PodFailure *jobtype.PodFailure        `json:"pod_failure,omitempty"`
+	Streak     *jobtype.FailureStreak     `json:"failure_streak,omitempty"` // unlike Health, also while the job is paused
+	Upstream   []upstreamJob              `json:"upstream,omitempty"`
+	Group      *core.GroupStatus          `json:"group_status,omitempty"`
 
 	IrregularFailures []core.Outcome `json:"irregular_failures,omitempty"`
 
-	Join             *core.JoinStatus `json:"join,omitempty"`
-	Unlinked         []string         `json:"unlinked,omitempty"`          // required jobs that do not exist or do not name this job
-	Absent           []string         `json:"absent,omitempty"`            // the jobs in Unlinked that do not exist
-	AfterCompletion  bool             `json:"after_completion,omitempty"`  // Ahead holds at most one fire time
-	AwaitsCompletion bool             `json:"awaits_completion,omitempty"` // Next is unknown until the active run ends
+	Join             *jobtype.JoinStatus `json:"join,omitempty"`
+	Unlinked         []string            `json:"unlinked,omitempty"`          // required jobs that do not exist or do not name this job
+	Absent           []string            `json:"absent,omitempty"`            // the jobs in Unlinked that do not exist
+	AfterCompletion  bool                `json:"after_completion,omitempty"`  // Ahead holds at most one fire time
+	AwaitsCompletion bool                `json:"awaits_completion,omitempty"` // Next is unknown until the active run ends
 
 	Census *censusResponse `json:"census,omitempty"`
 }

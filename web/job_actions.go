@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/strictjson"
 )
@@ -48,7 +49,7 @@ func (q *request) skip(in skipBody) (any, error) {
 
 // An unskipResponse lists the skips that were cancelled.
 type unskipResponse struct {
-	Cancelled []core.Skip `json:"cancelled"`
+	Cancelled []jobtype.Skip `json:"cancelled"`
 }
 
 func (q *request) unskip() (any, error) {
@@ -201,7 +202,7 @@ func (a *backfillResponse) preview(ctx context.Context, j *core.JobStatus, in *b
 
 // A backfillEnd lists the unfinished parts of the backfills that were ended.
 type backfillEnd struct {
-	Ended []core.Fill `json:"ended"`
+	Ended []jobtype.Fill `json:"ended"`
 }
 
 func (q *request) endBackfills() (any, error) {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/belfry-io/belfry/belfrytest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -22,8 +24,8 @@ func TestRunWithParametersAndFindIt(t *testing.T) {
 	}
 	belfrytest.Run(t, register, func(t *testing.T, c *belfrytest.Cluster) {
 		b := &fixture{t: t, s: c.Scheduler, handler: Handler(c.Scheduler, &Options{Trust: nobody})}
-		c.Put(core.Job{ID: "resend", Schedule: core.Manual(), Params: []core.Param{{Name: "id", Type: core.ParamInteger}, {Name: "note"}}})
-		operator := b.as("support", core.RoleOperator, core.Grant{})
+		c.Put(core.Job{ID: "resend", Schedule: core.Manual(), Params: []core.Param{{Name: "id", Type: jobtype.ParamInteger}, {Name: "note"}}})
+		operator := b.as("support", admintype.RoleOperator, admintype.Grant{})
 		for body, want := range map[string]string{
 			`{"params": {"id": 1.5}}`:             `"field":"params.id"`,
 			`{"params": {"id": null}}`:            "an object, a list or null",
@@ -36,8 +38,8 @@ func TestRunWithParametersAndFindIt(t *testing.T) {
 		}
 
 		const valid = `{"params": {"id": 9007199254740993}}`
-		b.want(403, "", "POST", "jobs/resend/runs", valid, b.as("reader", core.RoleViewer, core.Grant{})...)
-		b.want(403, "", "POST", "jobs/resend/runs", valid, b.as("other", core.RoleOperator, core.Grant{Prefixes: []string{"x"}})...)
+		b.want(403, "", "POST", "jobs/resend/runs", valid, b.as("reader", admintype.RoleViewer, admintype.Grant{})...)
+		b.want(403, "", "POST", "jobs/resend/runs", valid, b.as("other", admintype.RoleOperator, admintype.Grant{Prefixes: []string{"x"}})...)
 		b.want(202, "", "POST", "jobs/resend/runs", valid, operator...)
 		c.Advance(5 * time.Second)
 		b.want(200, `"last_line":"unknown customer"`, "GET", "recent-runs", "", operator...)

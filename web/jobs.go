@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -34,8 +35,8 @@ type jobRow struct {
 	Next     time.Time         `json:"next,omitzero"`
 	Paused   *core.Paused      `json:"paused,omitempty"`
 
-	Join             *core.JoinStatus `json:"join,omitempty"`
-	AwaitsCompletion bool             `json:"awaits_completion,omitempty"` // Next is unknown until the active run ends
+	Join             *jobtype.JoinStatus `json:"join,omitempty"`
+	AwaitsCompletion bool                `json:"awaits_completion,omitempty"` // Next is unknown until the active run ends
 }
 
 // An outcomeSummary is the short form of an outcome in the job list.

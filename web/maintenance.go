@@ -1,13 +1,14 @@
 package web
 
 import (
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A maintenanceResponse lists the holds, cordons and overrides that are in effect.
 type maintenanceResponse struct {
-	core.Maintenance
+	admin.Maintenance
 
 	Effect   string   `json:"effect"`   // what happens to the work that becomes due during a hold
 	Warnings []string `json:"warnings"` // about the hold that the request has just started
@@ -20,7 +21,7 @@ func (q *request) readMaintenance() (*maintenanceResponse, error) {
 	return &maintenanceResponse{m, explain.HoldEffect, []string{}}, err
 }
 
-func (q *request) hold(in core.Hold) (any, error) {
+func (q *request) hold(in admintype.Hold) (any, error) {
 	before, err := q.api.s.Maintenance(q.Context())
 	if err != nil {
 		return nil, err
@@ -43,4 +44,6 @@ func (q *request) cordon(in cancelBody) (any, error) {
 	return nil, q.api.s.Cordon(q.Context(), q.name(), in.Reason)
 }
 
-func (q *request) uncordon() (any, error) { return nil, q.api.s.Uncordon(q.Context(), q.name()) }
+func (q *request) uncordon() (any, error) {
+	return nil, q.api.s.Uncordon(q.Context(), q.name())
+}

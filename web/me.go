@@ -3,15 +3,16 @@ package web
 import (
 	"strings"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/operation"
 )
 
 // A meResponse describes the client of the request.
 type meResponse struct {
-	Name           string       `json:"name,omitempty"` // the user or the named token; absent if unknown
-	Authentication string       `json:"authentication"` // "cookie", "bearer", "proxy" or "none"
-	Grants         []core.Grant `json:"grants"`
+	Name           string            `json:"name,omitempty"` // the user or the named token; absent if unknown
+	Authentication string            `json:"authentication"` // "cookie", "bearer", "proxy" or "none"
+	Grants         []admintype.Grant `json:"grants"`
 
 	// Permitted maps each operation that writes to the scopes in which the client may perform it.
 	Permitted map[string][]operation.Scope `json:"permitted"`
@@ -32,7 +33,7 @@ func (q *request) authentication() string {
 	o := &q.api.opts
 	scheme, token, _ := strings.Cut(q.Header.Get("Authorization"), " ")
 	bearer := strings.EqualFold(scheme, "Bearer")
-	named := strings.HasPrefix(strings.TrimSpace(token), core.TokenPrefix)
+	named := strings.HasPrefix(strings.TrimSpace(token), admin.TokenPrefix)
 	proxied := o.Identity != nil || o.User != nil
 	needsToken := o.Trust == nil || !o.Trust(q.Request)
 	switch {

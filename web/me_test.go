@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/operation"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -39,26 +41,26 @@ func TestMeNamesTheClient(t *testing.T) {
 		check(`"ann" proxy viewer 0`, newFixture(t, Options{User: func(*http.Request) (string, bool) { return "ann", false }}))
 
 		tokens := newFixture(t, Options{Token: "shared"})
-		named := tokens.as("ci", core.RoleOperator, core.Grant{})
+		named := tokens.as("ci", admintype.RoleOperator, admintype.Grant{})
 		check(`"" bearer admin 1`, tokens, "Authorization", "Bearer shared")
 		check(`"" cookie admin 1`, tokens, tokens.signIn("shared")...)
 		check(`"ci" bearer operator 1`, tokens, named...)
 		check(`"ci" cookie operator 1`, tokens, tokens.signIn(strings.TrimPrefix(named[1], "Bearer "))...)
 
 		proxied := newFixture(t, Options{Identity: func(*http.Request) (string, []string) { return "bob", nil }})
-		_, err := proxied.s.CreateToken(t.Context(), core.Token{Name: "team", Role: core.RoleEditor, Users: []string{"bob"}})
+		_, err := admin.New(proxied.s).CreateToken(t.Context(), admintype.Token{Name: "team", Role: admintype.RoleEditor, Users: []string{"bob"}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		check(`"bob" proxy editor 1`, proxied, "Authorization", "Bearer the-proxy's-own")
-		check(`"ci" bearer viewer 0`, proxied, proxied.as("ci", core.RoleViewer, core.Grant{})...)
+		check(`"ci" bearer viewer 0`, proxied, proxied.as("ci", admintype.RoleViewer, admintype.Grant{})...)
 	})
 }
 
 // TestPermittedMatchesTheServer checks that GET /me predicts whether each change is forbidden.
 func TestPermittedMatchesTheServer(t *testing.T) {
 	t.Parallel()
-	grants := []core.Grant{
+	grants := []admintype.Grant{
 		{},
 		{Prefixes: []string{"ours/", "work~"}},
 		{Queues: []string{core.DefaultQueue}},
@@ -67,7 +69,7 @@ func TestPermittedMatchesTheServer(t *testing.T) {
 	}
 	bubble.Test(t, func(t *testing.T) {
 		b := newTeams(t)
-		for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
+		for role := admintype.RoleViewer; role <= admintype.RoleAdmin; role++ {
 			for i, grant := range grants {
 				header := b.as(fmt.Sprintf("%v-%d", role, i), role, grant)
 				permitted := b.me(header...).Permitted

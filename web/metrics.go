@@ -13,6 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/collector"
 	"github.com/belfry-io/belfry/metrics"
@@ -62,7 +64,7 @@ func (a *api) serveMetrics() http.HandlerFunc {
 		if u.unconfirmed {
 			full, timeout = inOutage, outageScrapeTimeout
 		}
-		if u.access.AllowsAll(core.RoleViewer) {
+		if u.access.AllowsAll(admintype.RoleViewer) {
 			full.ServeHTTP(w, r)
 			return
 		}
@@ -81,20 +83,20 @@ func (a *api) serveMetrics() http.HandlerFunc {
 
 // scopedMetrics returns the gauges of the queues that a scoped access may view. While the store is
 // down, it returns only the gauge that reports the outage.
-func (a *api) scopedMetrics(ctx context.Context, access core.Access) (prometheus.Collector, error) {
+func (a *api) scopedMetrics(ctx context.Context, access admin.Access) (prometheus.Collector, error) {
 	queues, now, err := a.scopedQueues(ctx, access)
 	switch {
 	case err == nil:
 		return collector.Of(a.opts.Metrics).OnlyQueues(queues, now), nil
-	case errors.Is(err, core.ErrForbidden), clusterwatch.Responds(ctx, a.s):
+	case errors.Is(err, core.ErrForbidden), clusterwatch.Responds(ctx, a.s.Scheduler):
 		return nil, err
 	}
 	return collector.Of(a.opts.Metrics).OnlyOutage(), nil
 }
 
 // scopedQueues returns the queues that a scoped access may view, and the store's time.
-func (a *api) scopedQueues(ctx context.Context, access core.Access) ([]core.QueueStatus, time.Time, error) {
-	if !slices.ContainsFunc(access, func(g core.Grant) bool { return len(g.Queues) > 0 }) {
+func (a *api) scopedQueues(ctx context.Context, access admin.Access) ([]core.QueueStatus, time.Time, error) {
+	if !slices.ContainsFunc(access, func(g admintype.Grant) bool { return len(g.Queues) > 0 }) {
 		return nil, time.Time{}, fmt.Errorf("%w: the token's scope names no queue; use a token with a queue, or without a scope", core.ErrForbidden)
 	}
 	queues, err := a.snapshots.all.reader.Scoped(access).Queues(ctx)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -50,11 +51,11 @@ func TestQueueRateNeedsAnAdminOverRPC(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
-		for role := core.RoleOperator; role <= core.RoleAdmin; role++ {
-			client := b.remote(b.as(role.String(), role, core.Grant{}))
+		for role := admintype.RoleOperator; role <= admintype.RoleAdmin; role++ {
+			client := b.remote(b.as(role.String(), role, admintype.Grant{}))
 			_, setErr := client.SetOverride(t.Context(), core.Override{Queue: "mail", Rate: core.Rate{Starts: 1, Per: time.Second}})
 			clearErr := client.ClearOverride(t.Context(), core.OverrideFilter{Queue: "mail"})
-			denied := role < core.RoleAdmin
+			denied := role < admintype.RoleAdmin
 			if errors.Is(setErr, core.ErrForbidden) != denied || errors.Is(clearErr, core.ErrForbidden) != denied {
 				t.Errorf("%v: %v, %v", role, setErr, clearErr)
 			}

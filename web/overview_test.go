@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -39,7 +40,7 @@ func TestHeavy_RecoveredCountIsALowerBoundOnceTheIncidentLogIsCut(t *testing.T) 
 			}
 			b.addTaskIncidents(others)
 
-			cache := newSnapshotCache(clusterwatch.NewReader(b.s, nil))
+			cache := newSnapshotCache(clusterwatch.NewReader(admin.New(b.s), nil))
 			for range 2 { // the second snapshot builds on the first
 				x, err := cache.get(t.Context())
 				if err != nil {

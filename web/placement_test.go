@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -14,7 +15,7 @@ func TestMisplacedParametersChangeNothing(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(hourly("a", "work"))
-		if err := b.s.Hold(t.Context(), core.Hold{Reason: "fleet"}); err != nil {
+		if err := admin.New(b.s).Hold(t.Context(), admintype.Hold{Reason: "fleet"}); err != nil {
 			t.Fatal(err)
 		}
 		for _, c := range []struct{ method, path, body, remedy string }{
@@ -42,7 +43,7 @@ func TestMisplacedParametersChangeNothing(t *testing.T) {
 		if j, err := b.s.Job(t.Context(), "a"); err != nil || j.Paused != nil || len(j.Fills)+len(j.Pending) > 0 {
 			t.Errorf("the job was changed: %+v, %v", j, err)
 		}
-		if m, err := b.s.Maintenance(t.Context()); err != nil || len(m.Holds) != 1 || m.Holds[0].Reason != "fleet" {
+		if m, err := admin.New(b.s).Maintenance(t.Context()); err != nil || len(m.Holds) != 1 || m.Holds[0].Reason != "fleet" {
 			t.Errorf("the holds were changed: %+v, %v", m, err)
 		}
 		b.read("DELETE", "/api/v1/jobs/a?trace=1", `{"note": "unrelated"}`)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -55,7 +56,7 @@ func TestScopedTokenSeesOnlyItsQueues(t *testing.T) {
 		b.enqueue(2, core.Task{Handler: "work", Queue: "ours"})
 		b.enqueue(3, core.Task{Handler: "work", Queue: otherTeam})
 		time.Sleep(10 * time.Second)
-		ours, all := b.as("ours", core.RoleViewer, core.Grant{Queues: []string{"ours"}}), b.as("all", core.RoleViewer, core.Grant{})
+		ours, all := b.as("ours", admintype.RoleViewer, admintype.Grant{Queues: []string{"ours"}}), b.as("all", admintype.RoleViewer, admintype.Grant{})
 		for _, path := range []string{"/metrics", "/api/v1/queues", "/api/v1/overview"} {
 			// The scoped request fills the shared cache first.
 			if text := b.send("GET", path, "", ours...).Body.String(); !strings.Contains(text, "ours") || strings.Contains(text, otherTeam) {

@@ -7,6 +7,9 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -76,12 +79,12 @@ func (q *request) collectRuns(x *snapshot, runs *runCollector) error {
 	}
 	if name != "" && x.Survey.Census != nil {
 		// With the client's own access, the limit would not count the jobs outside its scope.
-		ctx := core.WithAccess(q.Context(), everything(false))
+		ctx := admin.WithAccess(q.Context(), everything(false))
 		for job, err := range q.api.s.Jobs(ctx, core.JobQuery{Prefix: name, Limit: maxPrefixJobs, SkipTasks: true}) {
 			if err != nil {
 				return err
 			}
-			if !added[job.ID] && q.user.access.AllowsJob(core.RoleViewer, &job.Job) {
+			if !added[job.ID] && q.user.access.AllowsJob(admintype.RoleViewer, &job.Job) {
 				runs.addJob(&job, summaryIsPartial)
 				added[job.ID] = true
 			}
@@ -110,7 +113,7 @@ func (q *request) historyOf(id string) (core.JobStatus, error) {
 		if o.Error != "" {
 			last = explain.LastLine(explain.Tail(o.Output, o.Wrote))
 		}
-		o.Output, o.Attempts = strings.Clone(explain.Brief(last)), core.Attempts{}
+		o.Output, o.Attempts = strings.Clone(explain.Brief(last)), jobtype.Attempts{}
 	}
 	return job, err
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
@@ -28,7 +29,7 @@ func runRowOf(o *core.Outcome, state string) runRow {
 	if !strings.Contains(o.Error, o.Output) {
 		row.LastLine = o.Output // see historyOf
 	}
-	row.Output, row.Attempts = "", core.Attempts{}
+	row.Output, row.Attempts = "", jobtype.Attempts{}
 	if row.Manual {
 		row.Cause = core.CauseManual // the store keeps no cause for a success without output
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -120,7 +121,7 @@ func TestRecentRunsKeepToTheScope(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newTeams(t)
 		for name, scope := range scopes {
-			token := b.as(name, core.RoleViewer, scope)
+			token := b.as(name, admintype.RoleViewer, scope)
 			for query, want := range map[string]string{"limit=1": "ours/job:succeeded", "job=" + otherTeam + "/job": "", "q=luck": ""} {
 				if runs, _ := b.recentRuns(query, token...); strings.Join(runs, " ") != want {
 					t.Errorf("%s, %s: got %v, want %s", name, query, runs, want)
@@ -172,7 +173,7 @@ func TestRelease_RecentRunsOfALargeCluster(t *testing.T) {
 		if !slices.Equal(runs, []string{fmt.Sprint(userID(10_900), ":succeeded")}) || !page.Partial || page.Notes[0] != noteLargeCluster {
 			t.Errorf("got %v with %q", runs, page.Notes)
 		}
-		if runs, _ := b.recentRuns("job=user-010", b.as("other", core.RoleViewer, core.Grant{Queues: []string{"other"}})...); len(runs) > 0 {
+		if runs, _ := b.recentRuns("job=user-010", b.as("other", admintype.RoleViewer, admintype.Grant{Queues: []string{"other"}})...); len(runs) > 0 {
 			t.Errorf("another team sees %v", runs)
 		}
 	})

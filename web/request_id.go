@@ -8,7 +8,8 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -17,7 +18,7 @@ func inPath(id string) string { return strings.ReplaceAll(explain.PathSegment(id
 
 // fromPath is the inverse of inPath for an unescaped segment.
 func fromPath(segment string) string {
-	return strings.NewReplacer("~", "/", ",", jobsyntax.TaskMark).Replace(segment)
+	return strings.NewReplacer("~", "/", ",", jobfield.TaskMark).Replace(segment)
 }
 
 // id returns the job ID from the path.
@@ -82,7 +83,7 @@ func (q *request) meansTask(task, job string) bool {
 		return false
 	}
 	archived := slices.ContainsFunc(archiveRoutes(), func(r route) bool { return q.hasRoute(r.path) })
-	byPrefix := !slices.ContainsFunc(q.user.access, func(g core.Grant) bool { return len(g.Prefixes) == 0 })
+	byPrefix := !slices.ContainsFunc(q.user.access, func(g admintype.Grant) bool { return len(g.Prefixes) == 0 })
 	if taskErr != nil && !archived && !byPrefix {
 		return false // the usual request for a job needs no second read
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -17,7 +18,7 @@ func TestPercentEncodedIDsWithAScope(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
-		token := b.as("web", core.RoleEditor, core.Grant{Prefixes: []string{"web/", "web-"}})
+		token := b.as("web", admintype.RoleEditor, admintype.Grant{Prefixes: []string{"web/", "web-"}})
 		for _, own := range []string{"web/mail-1", "web-1"} {
 			b.enqueue(1, core.Task{Handler: "bad", ID: own, AtMostOnce: true})
 			id := strings.ReplaceAll(url.QueryEscape("bad~"+own), "~", "%7E")

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -53,7 +54,7 @@ func TestRequiredRoles(t *testing.T) {
 
 func TestRouteWithoutOperationIsDenied(t *testing.T) {
 	t.Parallel()
-	admin := user{access: core.Access{{Role: core.RoleAdmin}}}
+	admin := user{access: admin.Access{{Role: admintype.RoleAdmin}}}
 	ctx := context.WithValue(t.Context(), userKey{}, admin)
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
 		w := httptest.NewRecorder()
@@ -71,7 +72,7 @@ func TestMethodWithoutOperationIsDenied(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
-		admin := b.as("admin", core.RoleAdmin, core.Grant{})
+		admin := b.as("admin", admintype.RoleAdmin, admintype.Grant{})
 		for method := range reflect.TypeFor[*rpc.Local]().Methods() {
 			_, hasOperation := rpc.Methods()[method.Name]
 			// The empty body is invalid, so a method with an operation is found but does not run.
@@ -93,8 +94,8 @@ func TestRunWithPayloadNeedsTheSameRole(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
 		b.put(hourly("job", "work"))
-		for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
-			w := b.stream(http.MethodPost, "/api/v1/jobs/job/runs", `{"payload": 1}`, b.as(role.String(), role, core.Grant{}))
+		for role := admintype.RoleViewer; role <= admintype.RoleAdmin; role++ {
+			w := b.stream(http.MethodPost, "/api/v1/jobs/job/runs", `{"payload": 1}`, b.as(role.String(), role, admintype.Grant{}))
 			denied := w.Code == http.StatusForbidden
 			wantDenied := role < rpc.Methods()["RunWith"].Role()
 			if denied != wantDenied {

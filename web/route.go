@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/operation"
 )
 
@@ -89,7 +91,7 @@ func routeTable() []route {
 		{method: get, path: "/pods", operation: operation.ReadCluster, cacheable: true, quick: true, handle: (*request).pods, out: podList{}, summary: "List pods, with the number of pods for each handler and queue"},
 		{method: get, path: "/groups", operation: operation.ReadCluster, cacheable: true, handle: (*request).groups, out: groupList{}, summary: "List concurrency groups and their limits"},
 		{method: get, path: "/groups/{name}", operation: operation.ReadCluster, handle: (*request).group, out: core.GroupStatus{}, summary: "Get a group's occupied slots, waiting runs and starts in the current rate limit window"},
-		{method: get, path: "/task-groups", operation: operation.ReadTasks, handle: (*request).taskGroups, out: core.GroupRanking{}, query: []string{"name", "prefix", "queue", "limit"}, summary: "List the groups with the most waiting tasks, and those with overrides"},
+		{method: get, path: "/task-groups", operation: operation.ReadTasks, handle: (*request).taskGroups, out: admin.GroupRanking{}, query: []string{"name", "prefix", "queue", "limit"}, summary: "List the groups with the most waiting tasks, and those with overrides"},
 		{method: put, path: pathGroupOverride, operation: operation.OverrideGroup, selective: true, handle: withBody((*request).overrideGroup), in: groupOverrideBody{}, out: overrideResponse{}, summary: "Override a group's limit or rate, or hold the group; omitted settings are kept"},
 		{method: del, path: pathGroupOverride, operation: operation.OverrideGroup, selective: true, handle: (*request).clearGroupOverride, query: []string{"setting"}, summary: "Clear all overrides of a group, or only its limit, rate or hold"},
 		{method: put, path: pathQueueOverride, operation: operation.OverrideQueue, selective: true, handle: withBody((*request).overrideQueue), in: queueOverrideBody{}, out: overrideResponse{}, summary: "Set the rate at which a queue's tasks start"},
@@ -101,10 +103,10 @@ func routeTable() []route {
 		{method: get, path: "/audit", operation: operation.ReadAudit, handle: (*request).auditLog, out: auditList{}, query: append([]string{"job", "by", "since"}, page...), summary: "List the entries of the audit log, newest first"},
 		{method: post, path: pathJob + "/rollback", operation: operation.EditJobs, selective: true, handle: withBody((*request).rollback), in: rollbackBody{}, out: rollbackResponse{}, summary: "Undo a job's latest edit or its deletion, or all edits since a given entry"},
 		{method: get, path: pathTokens, operation: operation.ManageTokens, handle: (*request).tokens, out: tokenList{}, summary: "List the named tokens, without their secrets"},
-		{method: post, path: pathTokens, operation: operation.ManageTokens, handle: withBody((*request).createToken), in: core.Token{}, out: tokenResponse{}, summary: "Create a named token and return its secret"},
+		{method: post, path: pathTokens, operation: operation.ManageTokens, handle: withBody((*request).createToken), in: admintype.Token{}, out: tokenResponse{}, summary: "Create a named token and return its secret"},
 		{method: del, path: pathTokens + "/{name}", operation: operation.ManageTokens, handle: (*request).revokeToken, summary: "Revoke a named token"},
 		{method: get, path: "/maintenance", operation: operation.ReadCluster, handle: (*request).maintenance, out: maintenanceResponse{}, summary: "List the holds, cordons and overrides"},
-		{method: put, path: pathHold, operation: operation.HoldStarts, selective: true, handle: withBody((*request).hold), in: core.Hold{}, out: maintenanceResponse{}, summary: "Hold new starts in the fleet or in one queue"},
+		{method: put, path: pathHold, operation: operation.HoldStarts, selective: true, handle: withBody((*request).hold), in: admintype.Hold{}, out: maintenanceResponse{}, summary: "Hold new starts in the fleet or in one queue"},
 		{method: del, path: pathHold, operation: operation.HoldStarts, selective: true, handle: (*request).endHold, query: []string{"queue"}, summary: "End the hold on the fleet or on one queue"},
 		{method: put, path: pathCordon, operation: operation.CordonPod, handle: withBody((*request).cordon), in: cancelBody{}, summary: "Stop a pod from starting runs"},
 		{method: del, path: pathCordon, operation: operation.CordonPod, handle: (*request).uncordon, summary: "Let a cordoned pod start runs again"},

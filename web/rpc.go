@@ -66,7 +66,7 @@ func (q *request) decodeCall(method string, performed operation.Operation) (*rpc
 	if performed.Edits() {
 		limit = maxEditCall
 	}
-	local := &rpc.Local{Scheduler: q.api.s, Backend: q.api.s.Store(), Archive: q.api.opts.Archive}
+	local := &rpc.Local{Client: q.api.s, Backend: q.api.s.Store(), Archive: q.api.opts.Archive}
 	needsCheck := performed.Edits() && q.api.opts.CheckJob != nil && !q.api.opts.TrustCLI
 	if needsCheck {
 		local.CheckTask = q.api.checkTask

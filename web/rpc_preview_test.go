@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -42,7 +43,7 @@ func TestPreviewIsTheSameForEveryRole(t *testing.T) {
 		grouped.Group, grouped.GroupLimit = otherTeam+"/group", 1
 		jobs := []core.Job{hourly("ours/job", "work"), inside, linked, grouped, hourly(otherTeam+"/job", "work"), hourly("belfry:x", "work")}
 		want := []core.PutKind{core.PutChanged, core.PutCreated, core.PutRefused, core.PutRefused, core.PutRefused, core.PutRefused}
-		for role := core.RoleViewer; role <= core.RoleEditor; role++ {
+		for role := admintype.RoleViewer; role <= admintype.RoleEditor; role++ {
 			for name, scope := range scopes {
 				var got []core.PutKind
 				for _, r := range putAll(t, b.remote(b.as(name+"-"+role.String(), role, scope)), core.PutOptions{DryRun: true}, jobs...) {
@@ -65,10 +66,10 @@ func TestFailedPutRevealsNothingOutsideTheScope(t *testing.T) {
 		b := newTeams(t)
 		job := hourly(otherTeam+"/job", "work")
 		job.DaysOff = []string{"missing"}
-		for _, role := range []core.Role{core.RoleViewer, core.RoleEditor} {
+		for _, role := range []admintype.Role{admintype.RoleViewer, admintype.RoleEditor} {
 			for name, scope := range scopes {
 				c := b.remote(b.as(name+"-"+role.String(), role, scope))
-				r := putAll(t, c, core.PutOptions{DryRun: role == core.RoleViewer}, job)[0]
+				r := putAll(t, c, core.PutOptions{DryRun: role == admintype.RoleViewer}, job)[0]
 				if r.Old != nil || !errors.Is(r.Err, core.ErrForbidden) {
 					t.Errorf("%v in the %s scope: %+v, %v", role, name, r.Old, r.Err)
 				}
@@ -83,7 +84,7 @@ func TestPreviewNeverWrites(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
 		b.renameCalls("PutAll", "PreviewPut")
 		o := core.PutOptions{Calendars: []core.Calendar{{Name: "new"}}}
-		r := putAll(t, b.remote(b.as("admin", core.RoleAdmin, core.Grant{})), o, hourly("new", "work"))[0]
+		r := putAll(t, b.remote(b.as("admin", admintype.RoleAdmin, admintype.Grant{})), o, hourly("new", "work"))[0]
 		if r.Err != nil || r.Kind != core.PutCreated {
 			t.Errorf("the preview has the result %v, %v", r.Kind, r.Err)
 		}

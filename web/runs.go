@@ -36,7 +36,7 @@ func (q *request) runs() (any, error) {
 		return nil, err
 	}
 	want.Until, want.Limit = at.until(), at.returned+limit+1
-	runs, after, err := pageAfter(at, limit, explain.Outcomes(q.Context(), q.api.s, want), endTime)
+	runs, after, err := pageAfter(at, limit, explain.Outcomes(q.Context(), q.api.s.Scheduler, want), endTime)
 	return &runList{Runs: runs, After: after}, err
 }
 
@@ -67,7 +67,7 @@ type runLog struct {
 
 // output serves the output of a run.
 func (q *request) output() (any, error) {
-	log, err := explain.ReadLog(q.Context(), q.api.s, q.trigger())
+	log, err := explain.ReadLog(q.Context(), q.api.s.Scheduler, q.trigger())
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ type explanation struct {
 
 // why serves the same explanation of a fire time as "belfry why".
 func (q *request) why() (any, error) {
-	scopedArchive := rpc.Reader(&rpc.Local{Scheduler: q.api.s, Archive: q.api.opts.Archive})
+	scopedArchive := rpc.Reader(&rpc.Local{Client: q.api.s, Archive: q.api.opts.Archive})
 	query := why.Query{Trigger: q.trigger(), Archive: scopedArchive, Plain: true}
 	explained, err := query.Explain(q.Context(), q.api.snapshots.of(q.Context()).reader)
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -66,7 +68,7 @@ func TestHeavy_RunIsExplainedFromTheArchive(t *testing.T) {
 		}
 		b := &fixture{t: t, s: s, handler: Handler(s, &Options{Trust: everybody, Archive: archive.NewFinder(store, nil)})}
 		b.put(hourly("team/recreated", "work"))
-		secret, err := s.CreateToken(t.Context(), core.Token{Name: "team", Role: core.RoleViewer, Prefixes: []string{"team/"}})
+		secret, err := admin.New(s).CreateToken(t.Context(), admintype.Token{Name: "team", Role: admintype.RoleViewer, Prefixes: []string{"team/"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/base/jsontag"
 )
@@ -28,8 +29,8 @@ func (s schemas) of(t reflect.Type, durations bool) object { //nolint:revive // 
 		return object{"type": "string", "format": "date-time"}
 	case reflect.TypeFor[core.Payload](), reflect.TypeFor[json.RawMessage]():
 		return object{"description": "Any JSON value."}
-	case reflect.TypeFor[core.Attempts]():
-		return object{"type": "array", "items": s.of(reflect.TypeFor[core.Attempt](), durations)}
+	case reflect.TypeFor[jobtype.Attempts]():
+		return object{"type": "array", "items": s.of(reflect.TypeFor[jobtype.Attempt](), durations)}
 	case reflect.TypeFor[core.ParamValues]():
 		return object{
 			"type": "object", "additionalProperties": object{"type": []string{"string", "integer", "boolean"}},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A located response chooses its own status code and may set a Location header.
@@ -144,7 +145,7 @@ func (a *api) addNow(q *request, to map[string]json.RawMessage) {
 	if err == nil {
 		to["now"], _ = json.Marshal(now.UTC()) //nolint:errchkjson // the current time always encodes
 	}
-	if !q.user.access.Allows(core.RoleOperator) {
+	if !q.user.access.Allows(admintype.RoleOperator) {
 		to["read_only"] = json.RawMessage("true")
 	}
 }

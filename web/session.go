@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // sessionLife is how long a browser stays signed in.
@@ -27,7 +28,7 @@ type signIn struct {
 	Token string `json:"token"`
 }
 
-func (a *api) byToken(ctx context.Context, given string) (user, error) {
+func (a *api) byToken(ctx context.Context, tokens tokenChecker, given string) (user, error) {
 	switch {
 	case given == "":
 		return user{}, errNoToken
@@ -35,17 +36,17 @@ func (a *api) byToken(ctx context.Context, given string) (user, error) {
 		return user{access: everything(true)}, nil
 	case secretsEqual(given, a.opts.ReadToken):
 		return user{access: everything(false)}, nil
-	case !strings.HasPrefix(given, core.TokenPrefix):
+	case !strings.HasPrefix(given, admin.TokenPrefix):
 		return user{}, errUnknownToken
 	}
-	t, err := a.s.Authenticate(ctx, given)
-	if expired, ok := errors.AsType[*core.TokenExpiredError](err); ok {
+	t, err := tokens.Authenticate(ctx, given)
+	if expired, ok := errors.AsType[*admin.TokenExpiredError](err); ok {
 		return user{}, &credentialsError{expired.Error(), "ask an administrator for a new token"}
 	}
 	if errors.Is(err, core.ErrNotFound) {
 		return user{}, errUnknownToken
 	}
-	return user{name: t.Name, access: core.Access{t.Grant}, revocable: true, token: t}, err
+	return user{name: t.Name, access: admin.Access{t.Grant}, revocable: true, token: t}, err
 }
 
 // secretsEqual compares two secrets in constant time. An empty secret matches nothing.
@@ -115,10 +116,10 @@ func decryptCookie(r *http.Request) string {
 	return string(text)
 }
 
-func (a *api) byCookie(ctx context.Context, r *http.Request) (user, error) {
+func (a *api) byCookie(ctx context.Context, tokens tokenChecker, r *http.Request) (user, error) {
 	text := decryptCookie(r)
-	if strings.HasPrefix(text, core.TokenPrefix) {
-		return a.byToken(ctx, text)
+	if strings.HasPrefix(text, admin.TokenPrefix) {
+		return a.byToken(ctx, tokens, text)
 	}
 	end, _, _ := strings.Cut(text, ".")
 	until, err := strconv.ParseInt(end, 10, 64)
@@ -127,7 +128,7 @@ func (a *api) byCookie(ctx context.Context, r *http.Request) (user, error) {
 	}
 	for _, token := range []string{a.opts.Token, a.opts.ReadToken} {
 		if token != "" && secretsEqual(text, signExpiry(token, until)) {
-			return a.byToken(ctx, token)
+			return a.byToken(ctx, tokens, token)
 		}
 	}
 	return user{}, errNoToken
@@ -136,7 +137,7 @@ func (a *api) byCookie(ctx context.Context, r *http.Request) (user, error) {
 // login exchanges a token for a session cookie and its key, and clears the previous session's cookie.
 // The cookie has no explicit path, so browsers scope it to the API under any prefix.
 func (q *request) login(in signIn) (any, error) {
-	u, err := q.api.byToken(q.Context(), in.Token)
+	u, err := q.api.byToken(q.Context(), q.api.s, in.Token)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -29,7 +29,7 @@ func TestReplayedCookieIsRefused(t *testing.T) {
 		b := newFixture(t, opts)
 		b.put(hourly("a", "work"))
 		otherPod := &fixture{t: t, handler: Handler(b.s, &opts)}
-		named := strings.TrimPrefix(b.as("ops", core.RoleAdmin, core.Grant{})[1], "Bearer ")
+		named := strings.TrimPrefix(b.as("ops", admintype.RoleAdmin, admintype.Grant{})[1], "Bearer ")
 		otherKey := b.signIn(opts.ReadToken)[3]
 		for _, token := range []string{opts.Token, opts.ReadToken, named} {
 			browser := b.signIn(token)
@@ -67,7 +67,7 @@ func TestObsoleteCookiesAreCleared(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Token: "shared"})
-		named := strings.TrimPrefix(b.as("ops", core.RoleAdmin, core.Grant{})[1], "Bearer ")
+		named := strings.TrimPrefix(b.as("ops", admintype.RoleAdmin, admintype.Grant{})[1], "Bearer ")
 		for _, c := range []struct {
 			name, method, path, body string
 			headers                  []string

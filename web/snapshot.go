@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
@@ -38,7 +39,7 @@ const (
 )
 
 // newSnapshot returns a snapshot with the facts of a survey that began at the given local time.
-func newSnapshot(v *core.Survey, read time.Time) *snapshot {
+func newSnapshot(v *admin.Survey, read time.Time) *snapshot {
 	x := &snapshot{Cluster: health.NewCluster(v), read: read, byJob: map[string][]*core.Outcome{}}
 	x.Text = x.textOf
 	return x
@@ -46,7 +47,7 @@ func newSnapshot(v *core.Survey, read time.Time) *snapshot {
 
 // A snapshotCache reads snapshots on demand and shares them between requests.
 type snapshotCache struct {
-	s        *core.Scheduler
+	s        *admin.Client
 	reader   *clusterwatch.Reader
 	readLock chan struct{} // held by the goroutine that reads a new snapshot
 
@@ -61,7 +62,7 @@ type snapshotCache struct {
 
 func newSnapshotCache(reader *clusterwatch.Reader) *snapshotCache {
 	return &snapshotCache{
-		s: reader.Scheduler, reader: reader,
+		s: reader.Client, reader: reader,
 		readLock: make(chan struct{}, 1), changes: make(chan struct{}),
 	}
 }
@@ -132,7 +133,7 @@ func (f *snapshotCache) readAll(ctx context.Context, old *snapshot) (*snapshot, 
 		return nil, err
 	}
 	began := time.Now()
-	v, err := f.s.Survey(ctx, core.SurveyQuery{Include: include})
+	v, err := f.s.Survey(ctx, admin.SurveyQuery{Include: include})
 	if err != nil {
 		return nil, err
 	}
@@ -205,7 +206,7 @@ const incidentLogSize = 10_000
 // logGap returns the time of the oldest incident if the log is full and does not reach back to since.
 // Otherwise it returns the zero time.
 func (f *snapshotCache) logGap(ctx context.Context, since time.Time) (time.Time, error) {
-	ctx = core.WithAccess(ctx, everything(false)) // the incidents of all scopes fill the log
+	ctx = admin.WithAccess(ctx, everything(false)) // the incidents of all scopes fill the log
 	for _, err := range f.s.Outcomes(ctx, core.OutcomeQuery{Until: since, Limit: 1, Brief: true}) {
 		return time.Time{}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -21,7 +22,7 @@ func (f *snapshotCache) quick(ctx context.Context) (*snapshot, error) {
 	if x := f.cached(); x != nil {
 		return x, nil
 	}
-	v, err := f.s.Survey(ctx, core.SurveyQuery{CensusOnly: true})
+	v, err := f.s.Survey(ctx, admin.SurveyQuery{CensusOnly: true})
 	if err != nil {
 		return nil, err
 	}

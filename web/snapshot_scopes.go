@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"sync"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // maxScopes is the number of scopes whose snapshots are cached.
@@ -23,7 +23,7 @@ type scopedSnapshots struct {
 // of returns the cache for the user of ctx.
 func (s *scopedSnapshots) of(ctx context.Context) *snapshotCache {
 	access := userOf(ctx).access
-	if access.AllowsAll(core.RoleViewer) {
+	if access.AllowsAll(admintype.RoleViewer) {
 		return s.all
 	}
 	var scopes [][3][]string

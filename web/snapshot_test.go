@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -30,7 +31,7 @@ func TestInvalidatedSnapshotIsNotServedDuringItsRefresh(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cache := newSnapshotCache(clusterwatch.NewReader(s, nil))
+		cache := newSnapshotCache(clusterwatch.NewReader(admin.New(s), nil))
 		wantJobs := func(want int) {
 			x, err := cache.get(t.Context())
 			if err != nil {

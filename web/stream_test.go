@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -103,7 +104,7 @@ func TestEventsMissNoEnd(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
 		b.put(core.Job{ID: "often", Handler: "work", Schedule: core.Every(time.Second), Keep: 3})
-		f := newSnapshotCache(clusterwatch.NewReader(b.s, nil))
+		f := newSnapshotCache(clusterwatch.NewReader(admin.New(b.s), nil))
 		readSnapshot := func() *snapshot {
 			time.Sleep(time.Minute)
 			x, err := f.get(t.Context())

@@ -45,7 +45,7 @@ func (q *request) enqueueAll() (any, error) {
 		return nil, err
 	}
 	tasks := make([]core.Task, len(in.Tasks))
-	results := rpc.EnqueueChecked(q.Context(), q.api.s, tasks, func(i int) error {
+	results := rpc.EnqueueChecked(q.Context(), q.api.s.Scheduler, tasks, func(i int) error {
 		err := q.decodeTask(in.Tasks[i], &tasks[i])
 		if err != nil {
 			tasks[i].Group = groupOf(in.Tasks[i])

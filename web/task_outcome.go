@@ -29,7 +29,7 @@ func (q *request) taskOutcome() (any, error) {
 	switch {
 	case err == nil:
 		return &taskOutcomeResponse{Done: true, Outcome: &o}, nil
-	case ctx.Err() != nil && q.Context().Err() == nil && clusterwatch.Responds(ctx, q.api.s):
+	case ctx.Err() != nil && q.Context().Err() == nil && clusterwatch.Responds(ctx, q.api.s.Scheduler):
 		return &taskOutcomeResponse{}, nil
 	}
 	return nil, q.withPathHint(err)

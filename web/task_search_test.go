@@ -9,6 +9,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -73,17 +75,17 @@ func TestTaskSearchSkipsABacklog(t *testing.T) {
 	s, store := backlog(t, 1000)
 	for _, c := range []struct {
 		query core.TaskQuery
-		scope core.Grant
+		scope admintype.Grant
 		reads int64
 	}{
 		{query: core.TaskQuery{Prefix: "zoo/"}, reads: 50},
 		{query: core.TaskQuery{TaskFilter: core.TaskFilter{IDPrefix: "zoo/1"}}, reads: 50},
-		{scope: core.Grant{Prefixes: []string{"zoo/"}}, reads: 50},
-		{scope: core.Grant{Queues: []string{"zoo"}}, reads: 1050},
+		{scope: admintype.Grant{Prefixes: []string{"zoo/"}}, reads: 50},
+		{scope: admintype.Grant{Queues: []string{"zoo"}}, reads: 1050},
 	} {
-		c.scope.Role = core.RoleViewer
+		c.scope.Role = admintype.RoleViewer
 		store.records.Store(0)
-		tasks, next, err := s.TaskPage(core.WithAccess(t.Context(), core.Access{c.scope}), c.query)
+		tasks, next, err := s.TaskPage(admin.WithAccess(t.Context(), admin.Access{c.scope}), c.query)
 		if err != nil || len(tasks) != 2 || next != "" || store.records.Load() > c.reads {
 			t.Errorf("%+v: %d tasks from %d records, cursor %q, error %v", c, len(tasks), store.records.Load(), next, err)
 		}
@@ -99,7 +101,7 @@ func TestRelease_TaskSearchIsBounded(t *testing.T) {
 		t.Errorf("%d records, cursor %q, error %v", store.records.Load(), next, err)
 	}
 
-	scoped := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Queues: []string{"zoo"}}})
+	scoped := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleViewer, Queues: []string{"zoo"}}})
 	if _, next, err := s.TaskPage(scoped, finished); next != "" || !strings.Contains(fmt.Sprint(err), "name a handler") {
 		t.Errorf("behind the other team's tasks: cursor %q, error %v", next, err)
 	}

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/strictjson"
 )
 
 // aboutTask reports whether the request changes only a task.
 func (q *request) aboutTask(to *route) bool {
-	return to.aboutTasks() || strings.Contains(q.id()+q.trigger().Job, jobsyntax.TaskMark)
+	return to.aboutTasks() || strings.Contains(q.id()+q.trigger().Job, jobfield.TaskMark)
 }
 
 // An enqueueResponse identifies a stored task.
@@ -87,7 +87,7 @@ func (q *request) retryTask() (any, error) {
 // withPathHint explains how to find a task if the client seems to have omitted its handler. A scope
 // can refuse such an ID although it includes the task.
 func (q *request) withPathHint(err error) error {
-	if (errors.Is(err, core.ErrNotFound) || errors.Is(err, core.ErrForbidden)) && !strings.Contains(q.id(), jobsyntax.TaskMark) {
+	if (errors.Is(err, core.ErrNotFound) || errors.Is(err, core.ErrForbidden)) && !strings.Contains(q.id(), jobfield.TaskMark) {
 		return fmt.Errorf("%w; use the task's full ID, which GET /tasks?prefix=ID returns", err)
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -58,7 +59,7 @@ func TestBatchIsCheckedInBothProtocols(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody, CheckJob: rejectThirteen})
-		team := b.as("team", core.RoleEditor, core.Grant{Handlers: []string{"work"}})
+		team := b.as("team", admintype.RoleEditor, admintype.Grant{Handlers: []string{"work"}})
 		b.want(200, `"status":403`, "POST", "task-batches", `{"tasks": [{"handler": "bad"}]}`, team...)
 		tasks := []core.Task{{Handler: "work", Payload: core.JSON(13)}, {Handler: "bad"}, {Handler: "work", ID: "a"}}
 		got, err := b.remote(team).EnqueueBatch(t.Context(), tasks)
@@ -134,7 +135,7 @@ func TestTasksByIDPrefixAndGroup(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
-		operator := b.as("operator", core.RoleOperator, core.Grant{})
+		operator := b.as("operator", admintype.RoleOperator, admintype.Grant{})
 		for _, task := range []core.Task{
 			{Handler: "mail", ID: "a/1", Group: "smtp"}, {Handler: "mail", ID: "b/a/1", Group: "smtp"}, {Handler: "sms", ID: "a/2"},
 		} {
@@ -183,7 +184,7 @@ func TestBulkChange(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{Trust: nobody})
-		operator, editor := b.as("operator", core.RoleOperator, core.Grant{}), b.as("editor", core.RoleEditor, core.Grant{})
+		operator, editor := b.as("operator", admintype.RoleOperator, admintype.Grant{}), b.as("editor", admintype.RoleEditor, admintype.Grant{})
 		b.enqueue(3, core.Task{Handler: "renamed"})
 		b.enqueue(2, core.Task{Handler: "bad", AtMostOnce: true})
 		time.Sleep(5 * time.Second)

@@ -14,7 +14,9 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/metrics"
@@ -229,9 +231,9 @@ func TestOverviewOnlyCountsFailedTasks(t *testing.T) {
 		b.want(200, "3 tasks have failed", "GET", "overview", "")
 		b.want(200, `"states":{"waiting":1}`, "GET", "jobs", "")
 		collector.Observe(core.Event{Kind: core.EventEnded, Handler: "work~deleted"})
-		collector.Observe(core.Event{Kind: core.EventRetry, Handler: "work", Tried: core.Attempt{Snoozed: true}})
+		collector.Observe(core.Event{Kind: core.EventRetry, Handler: "work", Tried: jobtype.Attempt{Snoozed: true}})
 		for _, path := range []string{"/api/v1/overview", "/api/v1/day", "/api/v1/jobs", "/metrics"} {
-			if text := b.send("GET", path, "").Body.String(); strings.Contains(text, jobsyntax.TaskMark) {
+			if text := b.send("GET", path, "").Body.String(); strings.Contains(text, jobfield.TaskMark) {
 				t.Errorf("%s names a task: %s", path, text)
 			}
 		}
@@ -251,7 +253,7 @@ func TestSnoozeIsNotARetryEvent(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		b.read("POST", "/api/v1/jobs/a/runs", "")
 		time.Sleep(10 * time.Second)
-		x, err := newSnapshotCache(clusterwatch.NewReader(b.s, nil)).get(t.Context())
+		x, err := newSnapshotCache(clusterwatch.NewReader(admin.New(b.s), nil)).get(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,13 +1,13 @@
 package web
 
 import (
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A tokenList holds all named tokens, including the revoked and expired ones.
 type tokenList struct {
-	Tokens []core.Token `json:"tokens"`
+	Tokens []admintype.Token `json:"tokens"`
 }
 
 // A tokenResponse holds the secret of a new token. No later response contains it.
@@ -23,9 +23,11 @@ func (q *request) tokens() (any, error) {
 	return &tokenList{orEmpty(all)}, err
 }
 
-func (q *request) createToken(in core.Token) (any, error) {
+func (q *request) createToken(in admintype.Token) (any, error) {
 	secret, err := q.api.s.CreateToken(q.Context(), in)
 	return &tokenResponse{Name: in.Name, Secret: secret, Warnings: explain.GrantWarnings(&in.Grant)}, err
 }
 
-func (q *request) revokeToken() (any, error) { return nil, q.api.s.RevokeToken(q.Context(), q.name()) }
+func (q *request) revokeToken() (any, error) {
+	return nil, q.api.s.RevokeToken(q.Context(), q.name())
+}

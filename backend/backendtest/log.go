@@ -16,7 +16,7 @@ func logCases() []Case {
 			"An Entry is an item in a record's history",
 			"A LogQuery selects history entries",
 			"Log returns the history of the record named by q.Key, starting with the newest entry",
-			"If q.Key is empty, Log reads the incident log instead (see [Entry.Incident])",
+			"If q.Key is empty, Log reads the incident log instead (see [storetype.Entry.Incident])",
 			"key of the record; may be empty within an Op",
 		}, history},
 		{"history slots", []string{

@@ -12,7 +12,7 @@ import (
 func sessionEndCases() []Case {
 	return []Case{
 		{"session end", []string{
-			"EndSession ends the session with the given ID, provided that the heartbeat argument matches the session's latest heartbeat number ([Session.Beat])",
+			"EndSession ends the session with the given ID, provided that the heartbeat argument matches the session's latest heartbeat number ([storetype.Session.Beat])",
 			"EndSession returns nil if the session has already ended",
 			"RenewSession returns [ErrSessionLost] if the session has ended or does not exist",
 			"once true, never reset",

@@ -15,7 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/readonly"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // An epoch is the value of the epoch key.
@@ -182,7 +182,7 @@ func (s *Store) loadEpoch(ctx context.Context, g *guard) error {
 		if kv != nil || g.text != "" {
 			return s.tracker.checkEpoch(g, kv, h)
 		}
-		if readonly.Is(ctx) {
+		if storetype.IsReadOnly(ctx) {
 			return errNoEpoch
 		}
 		_, err = s.writeEpoch(ctx, epoch{ID: table.NewEpoch()}, nil)

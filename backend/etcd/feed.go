@@ -10,7 +10,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 const (
@@ -19,7 +18,7 @@ const (
 	feedPause = 200 * time.Millisecond
 )
 
-// Watch implements [core.Store]. It calls fn for each new write whose [core.Op.Announce] field is
+// Watch implements [core.Store]. It calls fn for each new write whose [storetype.Op.Announce] field is
 // true.
 //
 // Watch restarts the underlying etcd watch in these cases:
@@ -75,7 +74,7 @@ func (s *Store) watchOnce(ctx context.Context, changes chan<- core.Change) {
 		return
 	}
 	defer stop()
-	watchgap.Report(ctx)
+	core.ReportWatchGap(ctx)
 	ping := time.NewTicker(feedPing)
 	defer ping.Stop()
 	silent := true
@@ -115,6 +114,6 @@ func forwardChange(ctx context.Context, ev *clientv3.Event, changes chan<- core.
 	select {
 	case changes <- c:
 	default:
-		watchgap.Report(ctx)
+		core.ReportWatchGap(ctx)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/storetest"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
@@ -207,7 +207,7 @@ func TestTopics(t *testing.T) {
 func TestHeartbeatsAreWatchedOnlyWhileSessionsAreListed(t *testing.T) {
 	t.Parallel()
 	s := open(t, etcdtest.Start(t, etcdtest.Options{NoFsync: true}).URL(""))
-	storetest.WatchTopics(topic.WithFilter(t.Context(), 0), t, s)
+	storetest.WatchTopics(storetype.WithTopics(t.Context(), 0), t, s)
 	session, err := s.OpenSession(t.Context(), core.Session{ID: "a", TTL: time.Hour})
 	if err != nil {
 		t.Fatal(err)

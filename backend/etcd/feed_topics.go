@@ -6,11 +6,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // announcementRanges returns the start and end of each key range that a watcher of the topics needs.
-func (k keys) announcementRanges(topics topic.Set) [][2]string {
+func (k keys) announcementRanges(topics storetype.TopicSet) [][2]string {
 	ranges := [][2]string{{k.announcements(), k.topicAnnouncements(1)}}
 	for n := range topics.Topics() {
 		from, to := k.topicAnnouncements(n), k.topicAnnouncements(n+1)
@@ -30,7 +30,7 @@ func (s *Store) watchAnnouncements(ctx context.Context) (events clientv3.WatchCh
 	var forwarding sync.WaitGroup
 	stopAll := func() { cancel(); forwarding.Wait() }
 	merged := make(chan clientv3.WatchResponse)
-	topics, _ := topic.Filter(ctx)
+	topics, _ := storetype.TopicsOf(ctx)
 	for i, r := range s.keys.announcementRanges(topics) {
 		one, oneSwitched, stopOne, err := s.watch(ctx, r[0], r[1], clientv3.WithFilterDelete())
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // keys builds the names of a store's etcd keys. Every key starts with the prefix and a slash. Keys
@@ -32,7 +32,7 @@ func (k keys) incidents() string        { return k.prefix + "/i/" }
 // every write.
 func (k keys) announcement(subject, n int) string {
 	prefix := k.announcements()
-	if topic.Valid(subject) {
+	if storetype.ValidTopic(subject) {
 		prefix = k.topicAnnouncements(subject)
 	}
 	return prefix + digits(uint64(n), 10, 3)

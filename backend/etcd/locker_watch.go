@@ -7,8 +7,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // sessionWatchRetryDelay is the delay before a failed session watch is restarted.
@@ -23,7 +23,7 @@ func sessionChange(ev *clientv3.Event) bool {
 // sessionHints starts the session watch if necessary and subscribes to it. See
 // [sessionWatch.subscribe].
 func (s *Store) sessionHints(ctx context.Context) (hints <-chan struct{}, stop func()) {
-	if _, filtered := topic.Filter(ctx); filtered {
+	if _, filtered := storetype.TopicsOf(ctx); filtered {
 		return nil, s.leases.watched.addFilteredWatcher()
 	}
 	hints, stop = s.leases.watched.subscribe()

@@ -6,7 +6,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // A part is the subset of a batch that is sent in one etcd transaction. Each operation is a nested
@@ -19,8 +19,8 @@ type part struct {
 	limit         limit          // request limit that the part was built for
 	width         int            // largest itemWidth of any item
 	size          int
-	announcements [topic.Count + 1]int // number of announced changes, by topic
-	onlyDeletes   bool                 // the part must contain no put
+	announcements [storetype.TopicCount + 1]int // number of announced changes, by topic
+	onlyDeletes   bool                          // the part must contain no put
 }
 
 // plan builds a part from as many of the remaining operations as fit in one request. It fails any
@@ -42,7 +42,7 @@ func (s *Store) plan(b *batch) *part {
 		}
 		op := b.Ops[at]
 		op.Announce = op.Announce && !p.onlyDeletes
-		if !topic.Valid(op.Topic) {
+		if !storetype.ValidTopic(op.Topic) {
 			op.Topic = 0
 		}
 		t := s.keys.item(&op, p.announcements[op.Topic])

@@ -14,7 +14,6 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/causalread"
 )
 
 // Get implements [core.Store].
@@ -65,7 +64,7 @@ func (s *Store) fetch(ctx context.Context, q core.GetQuery, revision int64) ([]f
 		keys := q.Keys[i*step:][:len(part)]
 		slots <- struct{}{}
 		wg.Go(func() {
-			errs[i] = s.fetchPart(ctx, part, core.GetQuery{Keys: keys, Spec: q.Spec}, revision)
+			errs[i] = s.fetchPart(ctx, part, core.GetQuery{Keys: keys, Spec: q.Spec, Causal: q.Causal}, revision)
 			<-slots
 		})
 	}
@@ -99,18 +98,18 @@ func (s *Store) fetchPart(ctx context.Context, recs []fetched, q core.GetQuery, 
 	made := s.limits.current()
 	made.ops = min(made.ops, len(keys))
 	read := s.readLinearizable
-	if revision != 0 || causalread.Is(ctx) {
+	if revision != 0 || q.Causal {
 		read = s.readCausal
 	}
 	answers, err := read(ctx, keys, revision)
 	switch half := len(recs) / 2; { //nolint:mnd // split in half
 	case err == nil:
 	case half > 0 && s.limits.shrink(err, made):
-		err := s.fetchPart(ctx, recs[:half], core.GetQuery{Keys: q.Keys[:half], Spec: q.Spec}, revision)
+		err := s.fetchPart(ctx, recs[:half], core.GetQuery{Keys: q.Keys[:half], Spec: q.Spec, Causal: q.Causal}, revision)
 		if err != nil {
 			return err
 		}
-		return s.fetchPart(ctx, recs[half:], core.GetQuery{Keys: q.Keys[half:], Spec: q.Spec}, revision)
+		return s.fetchPart(ctx, recs[half:], core.GetQuery{Keys: q.Keys[half:], Spec: q.Spec, Causal: q.Causal}, revision)
 	default:
 		if errors.Is(err, errNoAnswer) && q.Spec {
 			s.sizes.spec.assumeLargest()

@@ -9,7 +9,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/causalread"
 	"github.com/belfry-io/belfry/internal/testutil/etcdtest"
 )
 
@@ -49,7 +48,7 @@ func TestCausalReadsOfALaggingMember(t *testing.T) {
 			s.tracker.recordNotification(c.notified)
 
 			query := core.GetQuery{Keys: []string{"a"}}
-			if _, err := s.Get(causalread.With(t.Context()), query); err != nil || linearizable.Load() != c.linearizable {
+			if _, err := s.Get(t.Context(), causal(query)); err != nil || linearizable.Load() != c.linearizable {
 				t.Errorf("a causal read made %d linearizable requests, want %d: %v", linearizable.Load(), c.linearizable, err)
 			}
 			if _, err := s.Get(t.Context(), query); err != nil || linearizable.Load() != c.linearizable+1 {
@@ -84,7 +83,7 @@ func TestCausalReadsFollowNotifications(t *testing.T) {
 		if notified := reader.tracker.snapshot().notified; uint64(notified) < newest {
 			t.Errorf("the store has recorded revision %d after announcing %d", notified, newest)
 		}
-		recs, err := reader.Get(causalread.With(t.Context()), query)
+		recs, err := reader.Get(t.Context(), causal(query))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,4 +93,9 @@ func TestCausalReadsFollowNotifications(t *testing.T) {
 			}
 		}
 	}
+}
+
+func causal(q core.GetQuery) core.GetQuery {
+	q.Causal = true
+	return q
 }

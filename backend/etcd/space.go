@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 var _ core.SpaceReporter = (*Store)(nil)
@@ -48,7 +49,7 @@ func (s *Store) Space(ctx context.Context) (core.Space, error) {
 	}
 	fullest.Low = low
 	// A record has three keys. A value that just exceeds a database page wastes most of two pages.
-	fullest.Cost = core.SpaceCost{Record: 130, KeyCopies: 3, SlackPercent: 150, MaxSlack: 8 << 10}
+	fullest.Cost = storetype.SpaceCost{Record: 130, KeyCopies: 3, SlackPercent: 150, MaxSlack: 8 << 10}
 	return fullest, nil
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
+	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -76,7 +76,7 @@ func TestWatchMissesAndNeverBlocks(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		release := make(chan struct{})
 		told, gaps := 0, 0
-		ctx = watchgap.WithCallback(ctx, func() { gaps++ })
+		ctx = storetype.OnWatchGap(ctx, func() { gaps++ })
 		var wg sync.WaitGroup
 		wg.Go(func() {
 			err := s.Watch(ctx, func(core.Change) {

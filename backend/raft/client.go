@@ -15,7 +15,6 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 // A remoteClient accesses the cluster without being a member. It sends writes to the leader and
@@ -316,7 +315,7 @@ func (r *remoteClient) watchAt(ctx context.Context, host string, fn func(core.Ch
 		return err
 	}
 	defer in.Close()
-	watchgap.Report(ctx)
+	core.ReportWatchGap(ctx)
 	var frame []byte
 	for {
 		if frame, err = readFrame(in, frame); err != nil {
@@ -331,7 +330,7 @@ func (r *remoteClient) watchAt(ctx context.Context, host string, fn func(core.Ch
 			return fmt.Errorf("watch at %s: %w", host, err)
 		}
 		if c.Key == watchGapKey {
-			watchgap.Report(ctx)
+			core.ReportWatchGap(ctx)
 			continue
 		}
 		fn(c)

@@ -15,7 +15,7 @@ import (
 	"github.com/belfry-io/belfry/backend/raft/internal/codec"
 	"github.com/belfry-io/belfry/backend/raft/internal/transport"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // Paths of the HTTP API on the member's port. The first group uses the binary encoding of
@@ -204,7 +204,7 @@ func (n *node) serveWatch(w http.ResponseWriter, r *http.Request) {
 	watching := make(chan struct{})
 	go func() {
 		defer close(watching)
-		_ = n.fsm.Watch(watchgap.WithCallback(ctx, func() { dropped.Store(true) }), func(c core.Change) {
+		_ = n.fsm.Watch(storetype.OnWatchGap(ctx, func() { dropped.Store(true) }), func(c core.Change) {
 			select {
 			case changes <- c:
 			case <-ctx.Done():

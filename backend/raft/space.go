@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 var _ core.SpaceReporter = (*Store)(nil)
@@ -18,9 +19,9 @@ func (s *Store) Space(ctx context.Context) (core.Space, error) {
 	}
 	each, _ := s.memberStatuses(ctx, st.Members) // Check reports unreachable members
 	memory := memorySpace(st.MemoryUsed, st.MemoryQuota)
-	memory.Cost = core.SpaceCost{Record: 150, Entry: 80, KeyCopies: 1, SlackPercent: 13}
+	memory.Cost = storetype.SpaceCost{Record: 150, Entry: 80, KeyCopies: 1, SlackPercent: 13}
 	disk := spaceOf(each)
-	disk.Cost = core.SpaceCost{Record: 600, Entry: 320, KeyCopies: 4, SlackPercent: 300} // the log and the snapshots hold copies
+	disk.Cost = storetype.SpaceCost{Record: 600, Entry: 320, KeyCopies: 4, SlackPercent: 300} // the log and the snapshots hold copies
 	return tighter(disk, memory), nil
 }
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/internal/storeurl"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/bytesize"
 	"github.com/belfry-io/belfry/internal/base/textfile"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 const defaultPort = "7000"
@@ -171,7 +171,7 @@ func readQuery(query string) (Settings, error) {
 		Dead: p.Duration("dead_after", 1), Disk: p.Duration("disk_timeout", 1), Election: p.Duration("election", 1), Timeout: p.Duration("timeout", 1),
 	}
 	if size := p.Take("memory_quota"); size != "" {
-		s.MemoryQuota = bytesize.Parse(size)
+		s.MemoryQuota = textutil.ParseSize(size)
 		if s.MemoryQuota == 0 {
 			p.Fail("memory_quota", strconv.Quote(size)+" is not a size", "use a value such as 500MB or 2GiB")
 		}

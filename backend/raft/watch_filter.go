@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // topicsParameter holds the filter of a client's watch.
@@ -13,7 +13,7 @@ const topicsParameter = "topics"
 
 // watchPath returns the path and query that request the changes for a watcher.
 func watchPath(ctx context.Context) string {
-	topics, _ := topic.Filter(ctx)
+	topics, _ := storetype.TopicsOf(ctx)
 	return pathWatch + "?" + topicsParameter + "=" + strconv.FormatUint(uint64(topics), 16)
 }
 
@@ -23,5 +23,5 @@ func watchContext(r *http.Request) context.Context {
 	if err != nil {
 		return r.Context()
 	}
-	return topic.WithFilter(r.Context(), topic.Set(topics))
+	return storetype.WithTopics(r.Context(), storetype.TopicSet(topics))
 }

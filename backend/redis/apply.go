@@ -12,7 +12,7 @@ import (
 	"github.com/belfry-io/belfry/backend/internal/remote"
 	"github.com/belfry-io/belfry/backend/internal/table"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/readonly"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // maxRedirects is the maximum number of times Apply sends a round of calls when the data has moved
@@ -36,7 +36,7 @@ type batch struct {
 // shard and contacts the nodes concurrently. A batch larger than about 4 MiB takes several round
 // trips.
 //
-// In a cluster, the time in [core.Applied.Now] always comes from the same node, so that all clients
+// In a cluster, the time in [storetype.Applied.Now] always comes from the same node, so that all clients
 // use the same clock.
 func (s *Store) Apply(ctx context.Context, ops []core.Op) (core.Applied, error) {
 	if err := table.CheckBatch(ops); err != nil {
@@ -98,7 +98,7 @@ func (s *Store) applyRound(ctx context.Context, b *batch) error {
 		calls := s.newCalls(v, b, round)
 		begin := time.Now()
 		s.send(ctx, v, calls)
-		if !b.needsInit && !readonly.Is(ctx) && s.needsFirstEpoch(calls) {
+		if !b.needsInit && !storetype.IsReadOnly(ctx) && s.needsFirstEpoch(calls) {
 			b.needsInit = true
 			try--
 			continue

@@ -11,7 +11,6 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 const (
@@ -20,7 +19,7 @@ const (
 	feedPauseLong = 2 * time.Second
 )
 
-// Watch implements [core.Store] using Redis Pub/Sub. For a write that has [core.Op.Announce] set,
+// Watch implements [core.Store] using Redis Pub/Sub. For a write that has [storetype.Op.Announce] set,
 // one Lua script atomically changes the record and publishes a notification. Watch misses any
 // changes that happen while its subscription is disconnected.
 func (s *Store) Watch(ctx context.Context, fn func(core.Change)) error {
@@ -94,7 +93,7 @@ func (s *Store) listen(ctx context.Context, pool *nodePool, fn func(core.Change)
 		switch msg := m.(type) {
 		case *goredis.Subscription:
 			if msg.Count == 1 || msg.Count == 1+len(topics.channels) {
-				watchgap.Report(ctx)
+				core.ReportWatchGap(ctx)
 			}
 		case *goredis.Message:
 			if c, ok := parseChange(msg.Payload); ok && ctx.Err() == nil {

@@ -8,7 +8,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // topicFeed returns the Pub/Sub channel of a topic.
@@ -16,7 +16,7 @@ func (l layout) topicFeed(n int) string { return l.feed() + ":" + strconv.Itoa(n
 
 // topicFeeds returns the channels that a watcher needs besides the main one.
 func (l layout) topicFeeds(ctx context.Context) (channels []string) {
-	topics, _ := topic.Filter(ctx)
+	topics, _ := storetype.TopicsOf(ctx)
 	for n := range topics.Topics() {
 		channels = append(channels, l.topicFeed(n))
 	}
@@ -43,7 +43,7 @@ func (t *topicSubscription) request(ctx context.Context, sub *goredis.PubSub) er
 // addAnnouncement appends the extra that makes apply.lua announce operation n. A message that no
 // subscriber of its topic receives goes to the main channel, because the pods' ACL may allow only that one.
 func (l layout) addAnnouncement(op *core.Op, n int, extras []any) []any {
-	if !topic.Valid(op.Topic) {
+	if !storetype.ValidTopic(op.Topic) {
 		return append(extras, n, "announce", 1, changeTail(op))
 	}
 	subscribers := 1

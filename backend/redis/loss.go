@@ -13,9 +13,9 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/base/epochid"
-	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
 const (
@@ -73,7 +73,7 @@ func (e *rollbackError) accidental(f serverInfo, now time.Time) bool {
 //
 // lastUsed is when this client last used the lost data. It counts only if no pod has lost a write.
 func (s *Store) resume(ctx context.Context, problem string, lastUsed time.Time) {
-	for ctx.Err() == nil && !readonly.Is(ctx) {
+	for ctx.Err() == nil && !storetype.IsReadOnly(ctx) {
 		reported, err := s.reportedLoss(ctx)
 		if err != nil || reported.restored || !reported.pending {
 			return

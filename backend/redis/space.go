@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 var _ core.SpaceReporter = (*Store)(nil)
@@ -21,7 +22,7 @@ func (s *Store) Space(ctx context.Context) (core.Space, error) {
 	}
 	space := spaceOf(all)
 	// A key is in two hashes and two sorted sets, and jemalloc's size classes are up to 25% apart.
-	space.Cost = core.SpaceCost{Record: 560, Entry: 150, KeyCopies: 4, SlackPercent: 28}
+	space.Cost = storetype.SpaceCost{Record: 560, Entry: 150, KeyCopies: 4, SlackPercent: 28}
 	return space, nil
 }
 

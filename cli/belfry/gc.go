@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/base/backloghint"
 	"github.com/belfry-io/belfry/internal/base/membudget"
 )
 
@@ -33,11 +32,11 @@ const (
 
 // startGCTuner starts adapting the GC target to the allocation rate, and returns the tuner. If
 // GOGC is set, it does nothing and returns nil.
-func startGCTuner() *gcTuner {
+func startGCTuner(running *pods) *gcTuner {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}
-	tuner := newGCTuner()
+	tuner := newGCTuner(running)
 	afterEachCollection(tuner.collected)
 	return tuner
 }
@@ -60,6 +59,8 @@ func limitHeap() {
 
 // A gcTuner adjusts the GC target (GOGC) to the allocation rate.
 type gcTuner struct {
+	pods *pods
+
 	mu        sync.Mutex
 	timer     *time.Timer
 	wait      time.Duration
@@ -68,9 +69,9 @@ type gcTuner struct {
 	percent   int
 }
 
-func newGCTuner() *gcTuner {
+func newGCTuner(running *pods) *gcTuner {
 	debug.SetGCPercent(maxGCPercent)
-	c := &gcTuner{wait: firstRecheck, last: time.Now(), percent: maxGCPercent}
+	c := &gcTuner{pods: running, wait: firstRecheck, last: time.Now(), percent: maxGCPercent}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.timer = time.AfterFunc(firstRecheck, c.recheck)
@@ -100,7 +101,7 @@ func (c *gcTuner) adjust() {
 	metrics.Read(heap)
 	now, live, all := time.Now(), heap[0].Value.Uint64(), heap[1].Value.Uint64()
 	perSecond := float64(all-c.allocated) / now.Sub(c.last).Seconds()
-	next := min(gcPercentFor(live, perSecond), gcPercentLimit(live))
+	next := min(gcPercentFor(live, perSecond), gcPercentLimit(c.pods, live))
 	if next != c.percent {
 		c.percent = next
 		debug.SetGCPercent(next)
@@ -120,9 +121,9 @@ func gcPercentFor(live uint64, perSecond float64) int {
 }
 
 // gcPercentLimit returns the highest GC target for a live heap size. The result depends on whether
-// a pod has had a backlog since the previous call.
-func gcPercentLimit(live uint64) int {
-	if backloghint.Take() {
+// a pod has a backlog.
+func gcPercentLimit(running *pods, live uint64) int {
+	if running.backlogged() {
 		return gcPercentInBacklog(live)
 	}
 	return maxGCPercent

@@ -75,15 +75,16 @@ func TestOnlyABacklogLimitsTheGCTarget(t *testing.T) {
 	stopped := make(chan error, 1)
 	go func() { stopped <- pod.Run(ctx) }()
 
+	var running pods
+	running.add(pod)
 	const live = 32 << 20
-	waitfor.Condition(t, "the backlog limits the GC target", func() bool { return gcPercentLimit(live) < maxGCPercent })
+	waitfor.Condition(t, "the backlog limits the GC target", func() bool { return gcPercentLimit(&running, live) < maxGCPercent })
 	unblock()
 	stop()
 	if err := <-stopped; err != nil {
 		t.Fatal(err)
 	}
-	gcPercentLimit(live) // takes the pod's last hint
-	if limit := gcPercentLimit(live); limit != maxGCPercent {
+	if limit := gcPercentLimit(&running, live); limit != maxGCPercent {
 		t.Errorf("without a backlog, the limit is %d%%", limit)
 	}
 }
@@ -97,7 +98,7 @@ func TestHeapGoalFollowsAllocationBursts(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		kept := make([]byte, 64*mb)
 		defer runtime.KeepAlive(kept)
-		tuner := newGCTuner()
+		tuner := newGCTuner(&pods{})
 		defer tuner.timer.Stop()
 
 		for burst := range 2 {
@@ -148,7 +149,7 @@ func TestCollectionsReachTheTuner(t *testing.T) {
 		return
 	}
 
-	tuner := startGCTuner()
+	tuner := startGCTuner(&pods{})
 	tuner.recheck() // doubles the delay, which only a collection resets
 	waitfor.Condition(t, "a collection has restarted the rechecks", func() bool {
 		runtime.GC()
@@ -160,7 +161,7 @@ func TestCollectionsReachTheTuner(t *testing.T) {
 
 func TestGOGCDisablesTheTuner(t *testing.T) {
 	t.Setenv("GOGC", "100")
-	if startGCTuner() != nil {
+	if startGCTuner(&pods{}) != nil {
 		t.Error("the tuner has started although GOGC is set")
 	}
 }

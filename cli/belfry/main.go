@@ -19,10 +19,11 @@ func main() {
 	}
 	runtime.MemProfileRate = 0 // linking runtime/pprof turns the sampling on, but belfry writes no heap profile
 	limitHeap()
-	startGCTuner()
+	var running pods
+	startGCTuner(&running)
 	redis.Quiet()
 	ctx, stop := signalContext(context.Background())
-	code := cli.Main(ctx, os.Args[1:], cli.Config{Backends: all.Openers(), Version: findVersion()})
+	code := cli.Main(ctx, os.Args[1:], cli.Config{Backends: all.Openers(), Version: findVersion(), OnPod: running.add})
 	stop()
 	os.Exit(code)
 }

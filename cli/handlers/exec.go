@@ -93,7 +93,7 @@ const defaultGrace = 3 * time.Second
 //   - BELFRY_IDEMPOTENCY_KEY is [core.Run.IdempotencyKey].
 //   - BELFRY_AFTER is set if another job triggered the run.
 //   - BELFRY_LAST_SUCCESS is the fire time of the last successful run, if there is one.
-//   - BELFRY_PARAM_NAME is the value of the parameter "name" (see [core.Job.Params]).
+//   - BELFRY_PARAM_NAME is the value of the parameter "name" (see [jobtype.Job.Params]).
 //   - TRACEPARENT is set if the run is part of a trace.
 //
 // Three events can stop the program early:

@@ -24,7 +24,7 @@ import (
 // HTTPPayload is the payload of the http handler. It specifies the request to send.
 //
 // A query value or a string inside a JSON body that is exactly ${params.NAME} becomes the value of one
-// of the job's parameters (see [core.Job.Params]).
+// of the job's parameters (see [jobtype.Job.Params]).
 type HTTPPayload struct {
 	URL     string            `json:"url"`
 	Method  string            `json:"method,omitempty"` // defaults to GET, or to POST if there is a body

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A payload refers to a parameter as ${params.NAME}. A reference must be a whole argument, a whole
@@ -152,7 +153,7 @@ var bareJSON = regexp.MustCompile(`^(true|false|-?[0-9]+)$`)
 
 // jsonValue encodes an integer as a number and a boolean as such, or as null if it is empty.
 func jsonValue(param *core.Param, value string) []byte {
-	isString := param.Type != core.ParamInteger && param.Type != core.ParamBoolean
+	isString := param.Type != jobtype.ParamInteger && param.Type != jobtype.ParamBoolean
 	switch {
 	case !isString && value == "":
 		return []byte("null")

@@ -6,7 +6,8 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 )
 
 // A valueClass describes what a user can write into a parameter of an exec job.
@@ -24,7 +25,7 @@ type classifier func(p *core.Param, value string) valueClass
 // classOfDeclaration returns the widest class of any value that the parameter accepts.
 func classOfDeclaration(p *core.Param, _ string) valueClass {
 	switch {
-	case p.Type == core.ParamChoice && slices.ContainsFunc(p.Choices, func(choice string) bool { return !jobsyntax.IsRestricted(choice) }):
+	case p.Type == jobtype.ParamChoice && slices.ContainsFunc(p.Choices, func(choice string) bool { return !jobfield.IsRestricted(choice) }):
 		return unrestricted
 	case !isText(p):
 		return fixed
@@ -40,13 +41,13 @@ func classOfValue(p *core.Param, value string) valueClass {
 	switch {
 	case !isText(p) || value == p.Default:
 		return fixed
-	case jobsyntax.IsRestricted(value):
+	case jobfield.IsRestricted(value):
 		return restricted
 	}
 	return unrestricted
 }
 
-func isText(p *core.Param) bool { return cmp.Or(p.Type, core.ParamText) == core.ParamText }
+func isText(p *core.Param) bool { return cmp.Or(p.Type, jobtype.ParamText) == jobtype.ParamText }
 
 // isRestrictedPattern reports whether every match of a pattern is restricted. It inspects the
 // compiled pattern, in which one instruction consumes each character of a match.
@@ -78,7 +79,7 @@ func isRestrictedPattern(pattern string) bool {
 func isRestrictedSet(set []rune) bool {
 	for bounds := range slices.Chunk(set, 2) {
 		for r := bounds[0]; r <= bounds[len(bounds)-1]; r++ {
-			if !jobsyntax.IsRestrictedRune(r) {
+			if !jobfield.IsRestrictedRune(r) {
 				return false
 			}
 		}

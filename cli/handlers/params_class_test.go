@@ -8,21 +8,22 @@ import (
 	"unicode"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 )
 
 func TestClassOfAType(t *testing.T) {
 	t.Parallel()
-	choice := func(choices ...string) core.Param { return core.Param{Type: core.ParamChoice, Choices: choices} }
+	choice := func(choices ...string) core.Param { return core.Param{Type: jobtype.ParamChoice, Choices: choices} }
 	for _, c := range []struct {
 		param core.Param
 		want  valueClass
 	}{
 		{core.Param{}, restricted},
-		{core.Param{Type: core.ParamText, Default: "a b"}, restricted},
-		{core.Param{Type: core.ParamInteger, Pattern: ".*"}, fixed},
-		{core.Param{Type: core.ParamBoolean}, fixed},
-		{core.Param{Type: core.ParamDate}, fixed},
+		{core.Param{Type: jobtype.ParamText, Default: "a b"}, restricted},
+		{core.Param{Type: jobtype.ParamInteger, Pattern: ".*"}, fixed},
+		{core.Param{Type: jobtype.ParamBoolean}, fixed},
+		{core.Param{Type: jobtype.ParamDate}, fixed},
 		{choice("eu", "--all", "Zürich"), fixed},
 		{choice("eu", "New York"), unrestricted},
 		{choice("eu", "R&D"), unrestricted},
@@ -54,7 +55,7 @@ func TestClassOfAPattern(t *testing.T) {
 func TestOtherCasesOfARestrictedCharacterAreRestricted(t *testing.T) {
 	t.Parallel()
 	for r := range unicode.MaxRune {
-		if other := unicode.SimpleFold(r); other != r && jobsyntax.IsRestrictedRune(r) && !jobsyntax.IsRestrictedRune(other) {
+		if other := unicode.SimpleFold(r); other != r && jobfield.IsRestrictedRune(r) && !jobfield.IsRestrictedRune(other) {
 			t.Errorf("%U folds to %U", r, other)
 		}
 	}

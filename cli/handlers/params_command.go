@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 )
 
 // An argument is data to the operating system, but shells, interpreters and ssh can run theirs. This
@@ -72,7 +72,7 @@ func (b *commandBinder) class(p *core.Param) valueClass { return b.classOf(p, b.
 func (b *commandBinder) checkRestricted() {
 	for i := range b.declared {
 		if p := &b.declared[i]; p.Pattern == "" && isText(p) && b.class(p) == unrestricted {
-			b.fail("argv", fmt.Sprintf("the value of the parameter %q is not allowed", p.Name), "use "+jobsyntax.RestrictedText)
+			b.fail("argv", fmt.Sprintf("the value of the parameter %q is not allowed", p.Name), "use "+jobfield.RestrictedText)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // checkCommand checks a command in which TEXT, NAME and INT stand for references to an unrestricted
@@ -21,7 +22,7 @@ func checkCommand(line string) error {
 	}
 	return Check(&core.Job{
 		Handler: NameExec, Payload: core.JSON(ExecPayload{Argv: argv, Shell: shell}),
-		Params: []core.Param{{Name: "text", Pattern: ".+"}, {Name: "name"}, {Name: "int", Type: core.ParamInteger}},
+		Params: []core.Param{{Name: "text", Pattern: ".+"}, {Name: "name"}, {Name: "int", Type: jobtype.ParamInteger}},
 	})
 }
 

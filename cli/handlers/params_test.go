@@ -19,6 +19,7 @@ import (
 
 	"github.com/belfry-io/belfry/belfrytest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func awkwardPieces() []string {
@@ -46,7 +47,7 @@ func acceptedRuns(t *testing.T) map[string]core.Run {
 	}
 	belfrytest.Run(t, register, func(t *testing.T, c *belfrytest.Cluster) {
 		c.Put(core.Job{ID: "job", Schedule: core.Manual(), Params: []core.Param{
-			{Name: "v", Pattern: ".*"}, {Name: "n", Type: core.ParamInteger, Default: "7"}, {Name: "b", Type: core.ParamBoolean}, {Name: "none", Type: core.ParamInteger},
+			{Name: "v", Pattern: ".*"}, {Name: "n", Type: jobtype.ParamInteger, Default: "7"}, {Name: "b", Type: jobtype.ParamBoolean}, {Name: "none", Type: jobtype.ParamInteger},
 		}})
 		for _, value := range values {
 			_, err := c.Scheduler.RunWithParams(t.Context(), "job", map[string]string{"v": value})

@@ -44,8 +44,8 @@ type Op struct {
 	// store that never loses writes in a failover may ignore Server.
 	Server string
 
-	// A Topic from 1 to 64 marks an announced change that concerns only a few pods. The built-in stores
-	// send it only to the pods that watch the topic. Other stores ignore Topic.
+	// A Topic from 1 to 64 marks an announced change that concerns only a few pods. A store may send it
+	// only to the pods that watch the topic (see [TopicsOf]), or ignore Topic.
 	Topic int
 }
 
@@ -80,6 +80,10 @@ type Applied struct {
 type GetQuery struct {
 	Keys []string // at most 1,000 keys
 	Spec bool     // whether to return each record's Spec; if false, Spec is nil
+
+	// If Causal is true, the read must reflect every commit that this client has seen in a response or a
+	// change notification, but need not reflect later ones. A replica may then serve it without its leader.
+	Causal bool
 }
 
 // A DueQuery selects records from the given queue and stripes. A record matches if its due time is

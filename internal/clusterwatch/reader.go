@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -14,31 +16,31 @@ const MaxQueueReuse = 2 * time.Second
 
 // A Reader is a [health.Source] for one scope, which shares its reading of the queues with other scopes.
 type Reader struct {
-	*core.Scheduler
+	*admin.Client
 
 	queues *Cache[[]core.QueueStatus] // of all scopes
-	access core.Access
+	access admin.Access
 	check  health.Check
 	store  storeCheck
 }
 
 // NewReader returns a reader without a scope. If check is nil, only the store's space and members are checked.
-func NewReader(s *core.Scheduler, check health.Check) *Reader {
-	access := core.Access{{Role: core.RoleViewer}}
-	read := func(ctx context.Context) ([]core.QueueStatus, error) { return s.Queues(core.WithAccess(ctx, access)) }
+func NewReader(s *admin.Client, check health.Check) *Reader {
+	access := admin.Access{{Role: admintype.RoleViewer}}
+	read := func(ctx context.Context) ([]core.QueueStatus, error) { return s.Queues(admin.WithAccess(ctx, access)) }
 	reuse := func(took time.Duration) time.Duration { return min(ReuseTime(took), MaxQueueReuse) }
-	return &Reader{Scheduler: s, queues: NewCache(read, reuse), access: access, check: check}
+	return &Reader{Client: s, queues: NewCache(read, reuse), access: access, check: check}
 }
 
 // Scoped returns a reader for another access. The contexts of its calls must carry that access too.
-func (r *Reader) Scoped(access core.Access) *Reader {
-	return &Reader{Scheduler: r.Scheduler, queues: r.queues, access: access, check: r.check}
+func (r *Reader) Scoped(access admin.Access) *Reader {
+	return &Reader{Client: r.Client, queues: r.queues, access: access, check: r.check}
 }
 
 // Queues returns a recent status of the queues in the scope. The caller must not modify their lists.
 func (r *Reader) Queues(ctx context.Context) ([]core.QueueStatus, error) {
 	all, err := r.queues.Get(ctx)
-	hidden := func(q core.QueueStatus) bool { return !r.access.AllowsQueue(core.RoleViewer, q.Name) }
+	hidden := func(q core.QueueStatus) bool { return !r.access.AllowsQueue(admintype.RoleViewer, q.Name) }
 	return slices.DeleteFunc(slices.Clone(all), hidden), err
 }
 
@@ -55,8 +57,8 @@ func (r *Reader) Complete(ctx context.Context, cluster *health.Cluster) error {
 type storeCheck struct {
 	read   time.Time
 	report health.StoreReport
-	known  bool         // report has been read
-	tokens []core.Token // without their names, which only an admin may see
+	known  bool              // report has been read
+	tokens []admintype.Token // without their names, which only an admin may see
 }
 
 // checkStore adds a recent storeCheck to cluster. If a read fails, it keeps the previous result, so that
@@ -82,10 +84,10 @@ func (r *Reader) findings(ctx context.Context) ([]core.Finding, error) {
 }
 
 func (r *Reader) readTokens(ctx context.Context) {
-	if !r.access.AllowsAll(core.RoleViewer) {
+	if !r.access.AllowsAll(admintype.RoleViewer) {
 		return
 	}
-	tokens, err := r.Tokens(core.WithAccess(ctx, core.Access{{Role: core.RoleAdmin}}))
+	tokens, err := r.Tokens(admin.WithAccess(ctx, admin.Access{{Role: admintype.RoleAdmin}}))
 	if err != nil {
 		return
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/clusterwatch"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -129,8 +130,8 @@ func (m *Collector) Observe(ev core.Event) {
 
 // label returns a handler's label value, and creates all series of a new value.
 func (m *Collector) label(handler string) string {
-	handler, _, _ = strings.Cut(handler, jobsyntax.TaskMark) // the events of a deleted task may carry its ID instead of its handler
-	handler = strings.ToValidUTF8(handler, "\uFFFD")         // the Prometheus client panics on an invalid label
+	handler, _, _ = strings.Cut(handler, jobfield.TaskMark) // the events of a deleted task may carry its ID instead of its handler
+	handler = strings.ToValidUTF8(handler, "\uFFFD")        // the Prometheus client panics on an invalid label
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
@@ -209,7 +210,7 @@ func (m *Collector) declare(handlers []string) {
 }
 
 func (m *Collector) collectStore(from *source, c chan<- prometheus.Metric, opts Options) {
-	s := from.reader.Scheduler
+	s := from.reader.Client
 	own := s.Handlers()
 	m.declare(own)
 	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(opts.Timeout, ScrapeTimeout)) //nolint:forbidigo // Collect has no context parameter
@@ -220,7 +221,7 @@ func (m *Collector) collectStore(from *source, c chan<- prometheus.Metric, opts 
 
 	x, err := from.snapshot(ctx)
 	if err != nil {
-		onlySlow := ctx.Err() != nil && clusterwatch.Responds(ctx, s)
+		onlySlow := ctx.Err() != nil && clusterwatch.Responds(ctx, s.Scheduler)
 		sendGauge(c, m.up, oneIf(onlySlow))
 		if !onlySlow {
 			m.collectProblems([]health.Problem{health.Outage(err)}, c)
@@ -291,7 +292,7 @@ func (m *Collector) collectProblems(problems []health.Problem, c chan<- promethe
 const spaceTimeout = 2 * time.Second
 
 // collectSpace reports how full the store is, if the store has a known limit.
-func (m *Collector) collectSpace(ctx context.Context, s *core.Scheduler, c chan<- prometheus.Metric) {
+func (m *Collector) collectSpace(ctx context.Context, s *admin.Client, c chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(ctx, spaceTimeout)
 	defer cancel()
 	space, err := s.Space(ctx)

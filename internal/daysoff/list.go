@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
@@ -158,5 +158,5 @@ func Span(d core.DayOff) string {
 
 // nameOf collapses the white space in an entry's name and truncates the name to maxName bytes.
 func nameOf(text string) string {
-	return cliptext.Head(strings.Join(strings.Fields(text), " "), maxName)
+	return textutil.Head(strings.Join(strings.Fields(text), " "), maxName)
 }

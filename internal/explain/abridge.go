@@ -3,7 +3,7 @@ package explain
 import (
 	"fmt"
 
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // MaxMessage is the number of bytes that a server keeps of one error message.
@@ -15,7 +15,7 @@ func Abridge(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}
-	text = cliptext.Valid(text)
-	head, tail := cliptext.Head(text, limit/2), cliptext.Tail(text, limit/2)
+	text = textutil.Valid(text)
+	head, tail := textutil.Head(text, limit/2), textutil.Tail(text, limit/2)
 	return fmt.Sprintf("%s...(%d bytes omitted)...%s", head, len(text)-len(head)-len(tail), tail)
 }

@@ -7,10 +7,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
 
-// An Attempt describes how one attempt of a run ended. Unlike [core.Attempt], it can also describe
+// An Attempt describes how one attempt of a run ended. Unlike [jobtype.Attempt], it can also describe
 // the final attempt.
 type Attempt struct {
 	Number         int
@@ -25,7 +26,7 @@ type Attempt struct {
 }
 
 // AttemptOf converts an earlier attempt from a run's history to an [Attempt].
-func AttemptOf(a *core.Attempt) Attempt {
+func AttemptOf(a *jobtype.Attempt) Attempt {
 	t := Attempt{
 		Number: a.Number, Kind: a.Kind, Snoozed: a.Snoozed, Pod: a.Pod, Started: a.Started, Ended: a.Ended, Error: a.Error, Output: a.Output, Retry: a.Retry,
 	}
@@ -70,7 +71,7 @@ func (a *Attempt) Next(now time.Time) string {
 }
 
 // CutNote is like the function [CutNote]. The store does not have the size of an earlier attempt's output,
-// so output that fills one of the limits in [core.Attempt] counts as cut.
+// so output that fills one of the limits in [jobtype.Attempt] counts as cut.
 func (a *Attempt) CutNote() string {
 	if n := len(a.Output); a.Wrote == 0 && (n > 256-utf8.UTFMax && n <= 256 || n > 1024-utf8.UTFMax && n <= 1024) {
 		return fmt.Sprintf("last %d bytes of the output", n)

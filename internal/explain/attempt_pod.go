@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // PodOf returns the name of the pod that ran an attempt of the run, or "" if it is unknown. It calls
@@ -19,7 +20,7 @@ func (l *RunLog) PodOf(ctx context.Context, inspect func(context.Context, string
 	if err != nil {
 		return ""
 	}
-	var attempts []core.Attempt
+	var attempts []jobtype.Attempt
 	if run, outcome := latestRun(&job, l.Trigger); run != nil {
 		attempts = run.Attempts
 	} else if outcome != nil {

@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // maxLiveRuns is the engine's limit of live runs per job.
 const maxLiveRuns = 64
 
 // Backlog lists the downstream jobs that have not accepted their runs yet.
-func Backlog(b *core.DownstreamBacklog) string {
+func Backlog(b *jobtype.DownstreamBacklog) string {
 	var list []string
 	for _, id := range slices.Sorted(maps.Keys(b.Runs)) {
 		list = append(list, fmt.Sprintf("%s (%d waiting)", id, b.Runs[id]))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Bad reports whether k is a failure: failed, timed out or lost. Cancellations and skips are not
@@ -57,7 +58,7 @@ func Usually(recent []core.Outcome) int64 {
 func RegularOutcomes(j *core.JobStatus) iter.Seq[*core.Outcome] {
 	return func(yield func(*core.Outcome) bool) {
 		for i := range j.Recent {
-			if o := &j.Recent[i]; o.Work == core.RegularWork && !yield(o) {
+			if o := &j.Recent[i]; o.Work == jobtype.RegularWork && !yield(o) {
 				return
 			}
 		}

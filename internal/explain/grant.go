@@ -5,14 +5,14 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // GrantWarnings returns a warning for each way in which a new token's grant allows more or less than
 // it seems to.
-func GrantWarnings(g *core.Grant) []string {
+func GrantWarnings(g *admintype.Grant) []string {
 	var warnings []string
-	if g.Role == core.RoleAdmin && len(g.Prefixes)+len(g.Handlers) > 0 {
+	if g.Role == admintype.RoleAdmin && len(g.Prefixes)+len(g.Handlers) > 0 {
 		warnings = append(warnings, "with a prefix or a handler, the admin role allows no more than the editor role")
 	}
 	for _, prefix := range g.Prefixes {

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
@@ -19,7 +20,7 @@ func JoinWords(job *core.Job) string {
 }
 
 // BackfillWait describes a backfill's wait for a full join, starting with "for".
-func BackfillWait(fill core.Fill) string {
+func BackfillWait(fill jobtype.Fill) string {
 	return "for " + fill.WaitsFor + ", because the join " + fill.FullJoin + " is full; backfill " + fill.WaitsFor +
 		" for the same times, or pause " + fill.FullJoin + " to continue without its runs"
 }

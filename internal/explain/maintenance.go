@@ -3,7 +3,7 @@ package explain
 import (
 	"slices"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // HoldEffect says what happens to the work that becomes due during a hold.
@@ -11,7 +11,7 @@ const HoldEffect = "Runs in progress continue. Retries, manual runs, downstream 
 	"When the hold ends, each job's misfire policy applies to the fire times that have passed."
 
 // HoldText describes a hold in one line.
-func HoldText(h *core.Hold) string {
+func HoldText(h *admintype.Hold) string {
 	text := holdTarget(h) + " is on hold"
 	if !h.Until.IsZero() {
 		text += " until " + UTC(h.Until)
@@ -24,7 +24,7 @@ func HoldText(h *core.Hold) string {
 }
 
 // CordonText describes a cordon in one line.
-func CordonText(c *core.Cordon) string {
+func CordonText(c *admintype.Cordon) string {
 	return "pod " + c.Pod + " is cordoned" + attribution(c.By, c.Reason)
 }
 
@@ -41,8 +41,8 @@ func attribution(by, reason string) (text string) {
 
 // StrictnessWarning returns a warning if h replaces a strict hold among before without being strict
 // itself, and otherwise "".
-func StrictnessWarning(before []core.Hold, h *core.Hold) string {
-	wasStrict := slices.ContainsFunc(before, func(old core.Hold) bool { return old.Queue == h.Queue && old.Strict })
+func StrictnessWarning(before []admintype.Hold, h *admintype.Hold) string {
+	wasStrict := slices.ContainsFunc(before, func(old admintype.Hold) bool { return old.Queue == h.Queue && old.Strict })
 	if h.Strict || !wasStrict {
 		return ""
 	}
@@ -50,7 +50,7 @@ func StrictnessWarning(before []core.Hold, h *core.Hold) string {
 		"to stop them, repeat the hold with the strict option"
 }
 
-func holdTarget(h *core.Hold) string {
+func holdTarget(h *admintype.Hold) string {
 	if h.Queue == "" {
 		return "the fleet"
 	}

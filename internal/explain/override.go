@@ -6,7 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// OverrideSetting describes the value of one entry of [core.Maintenance.Overrides], as in "limit 5".
+// OverrideSetting describes the value of one entry of [admin.Maintenance.Overrides], as in "limit 5".
 func OverrideSetting(o *core.Override) string {
 	switch {
 	case o.Hold:
@@ -17,7 +17,7 @@ func OverrideSetting(o *core.Override) string {
 	return "rate " + o.Rate.String()
 }
 
-// OverrideText describes one entry of [core.Maintenance.Overrides] in one line.
+// OverrideText describes one entry of [admin.Maintenance.Overrides] in one line.
 func OverrideText(o *core.Override) string {
 	text := "the group " + o.Group
 	if o.Group == "" {
@@ -38,7 +38,7 @@ func OverrideText(o *core.Override) string {
 }
 
 // OverrideWarnings returns the reasons for which a stored override does not take full effect at once.
-// inEffect is [core.Maintenance.Overrides] after the change.
+// inEffect is [admin.Maintenance.Overrides] after the change.
 func OverrideWarnings(set *core.Override, inEffect []core.Override) []string {
 	warnings := []string{}
 	for i := range inEffect {

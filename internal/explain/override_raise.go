@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
@@ -17,7 +19,7 @@ const raiseTimeout = 5 * time.Second
 
 // A LimitReader reads the limits and rates that an override can replace.
 type LimitReader interface {
-	Maintenance(ctx context.Context) (core.Maintenance, error)
+	Maintenance(ctx context.Context) (admin.Maintenance, error)
 	TaskPage(ctx context.Context, q core.TaskQuery) (tasks []core.JobStatus, next string, err error)
 	Jobs(ctx context.Context, q core.JobQuery) iter.Seq2[core.JobStatus, error]
 }
@@ -150,7 +152,7 @@ func readGroupMembers(ctx context.Context, s LimitReader, group string) (members
 	}
 
 	jobs := 0
-	for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true, Limit: core.MaxSurvey}) {
+	for job, err := range s.Jobs(ctx, core.JobQuery{SkipTasks: true, Limit: admin.MaxSurvey}) {
 		if err != nil {
 			return members, err
 		}
@@ -159,7 +161,7 @@ func readGroupMembers(ctx context.Context, s LimitReader, group string) (members
 			members = append(members, ownValue(&job.Job, "the job "+job.ID))
 		}
 	}
-	if jobs == core.MaxSurvey && len(members) == 0 {
+	if jobs == admin.MaxSurvey && len(members) == 0 {
 		return nil, fmt.Errorf("none of the first %d jobs is in the group", jobs)
 	}
 	return members, nil
@@ -169,8 +171,8 @@ func readGroupMembers(ctx context.Context, s LimitReader, group string) (members
 func ownValue(job *core.Job, owner string) oldValue {
 	v := oldValue{rate: job.GroupRate, owner: owner}
 	if !job.Ordered {
-		var count core.GroupCount
-		count.Add(job)
+		var count admintype.GroupCount
+		admin.AddToGroup(&count, job)
 		v.limit = count.Limit
 	}
 	return v

@@ -10,6 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -118,7 +119,7 @@ func TestRaiseWarnings(t *testing.T) {
 				if c.set.Queue == "" {
 					c.set.Group = "g"
 				}
-				checkWarnings(t, RaiseWarnings(t.Context(), s, &c.set), c.want...)
+				checkWarnings(t, RaiseWarnings(t.Context(), admin.New(s), &c.set), c.want...)
 			})
 		})
 	}
@@ -139,8 +140,8 @@ func checkWarnings(t *testing.T, got []string, want ...string) {
 // crowdedStore has no override, no task, and any number of jobs without a group.
 type crowdedStore struct{ taskErr error }
 
-func (crowdedStore) Maintenance(context.Context) (core.Maintenance, error) {
-	return core.Maintenance{}, nil
+func (crowdedStore) Maintenance(context.Context) (admin.Maintenance, error) {
+	return admin.Maintenance{}, nil
 }
 
 func (s crowdedStore) TaskPage(context.Context, core.TaskQuery) (tasks []core.JobStatus, next string, err error) {
@@ -166,9 +167,9 @@ func TestRaiseWarningsReportAnUnknownValue(t *testing.T) {
 // A stalledStore responds to no read of the overrides.
 type stalledStore struct{ crowdedStore }
 
-func (stalledStore) Maintenance(ctx context.Context) (core.Maintenance, error) {
+func (stalledStore) Maintenance(ctx context.Context) (admin.Maintenance, error) {
 	<-ctx.Done()
-	return core.Maintenance{}, ctx.Err()
+	return admin.Maintenance{}, ctx.Err()
 }
 
 func TestRaiseWarningsLeaveTimeForTheOverride(t *testing.T) {

@@ -20,7 +20,7 @@ const (
 	ReasonRolledBack                     // the store may have lost the claim in a rollback
 )
 
-// A Reason is the parsed form of [core.Outcome.Reason], which the engine stores as English text.
+// A Reason is the parsed form of [jobtype.Outcome.Reason], which the engine stores as English text.
 type Reason struct {
 	Kind     ReasonKind
 	Upstream core.Trigger // the run that triggered a downstream run; zero for other runs

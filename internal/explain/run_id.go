@@ -9,7 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 )
 
-// ParseTrigger parses the format of [core.Trigger.String]. A job ID may contain "@", so the
+// ParseTrigger parses the format of [jobtype.Trigger.String]. A job ID may contain "@", so the
 // character is a separator only if a valid time follows it.
 func ParseTrigger(text string) (core.Trigger, bool) {
 	job, at, found := strings.CutLast(text, "@")

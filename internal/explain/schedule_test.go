@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestReadUnion(t *testing.T) {
@@ -49,7 +50,7 @@ func TestUndoneSkipAfterCompletion(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	poll := core.JobStatus{ID: "poll", Schedule: core.AfterCompletion(time.Minute)}
-	skip := core.Skip{From: now.Add(-time.Hour), Through: now.Add(time.Hour)}
+	skip := jobtype.Skip{From: now.Add(-time.Hour), Through: now.Add(time.Hour)}
 	if first, last := RestoredFireTimes(&poll, skip, now); !first.Equal(now) || !last.Equal(skip.Through) {
 		t.Errorf("during a run: restored %v to %v", first, last)
 	}

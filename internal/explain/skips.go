@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // skippedAhead reports whether o records fire times that were skipped in advance. Only such skips
@@ -59,7 +60,7 @@ func trimAfter(j *core.Job, o *core.Outcome, t time.Time) bool {
 // the time now. Both are zero if the skip covers no future fire time. For an "after completion"
 // schedule, it returns the rest of the skipped period, from j.Next on if that time is known. j must
 // therefore be the status after the skip was undone.
-func RestoredFireTimes(j *core.JobStatus, skip core.Skip, now time.Time) (first, last time.Time) {
+func RestoredFireTimes(j *core.JobStatus, skip jobtype.Skip, now time.Time) (first, last time.Time) {
 	if start := Later(Later(now, j.Next), skip.From); AfterCompletion(&j.Job) && !start.After(skip.Through) {
 		return start, skip.Through
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // maxCounted bounds the fire times that [Upcoming] counts to find where MaxRuns ends a schedule.
@@ -75,8 +76,8 @@ func unskipped(j *core.JobStatus, start time.Time) iter.Seq[time.Time] {
 }
 
 // SkipAt returns the job's active skip that covers t, or nil.
-func SkipAt(j *core.JobStatus, t time.Time) *core.Skip {
-	i := slices.IndexFunc(j.Progress.Skips, func(s core.Skip) bool { return !t.Before(s.From) && !t.After(s.Through) })
+func SkipAt(j *core.JobStatus, t time.Time) *jobtype.Skip {
+	i := slices.IndexFunc(j.Progress.Skips, func(s jobtype.Skip) bool { return !t.Before(s.From) && !t.After(s.Through) })
 	if i < 0 {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestUpcoming(t *testing.T) {
@@ -33,7 +34,7 @@ func TestUpcoming(t *testing.T) {
 			j.MaxRuns = 3
 			j.Next = time.Time{}
 			j.Paused = &core.Paused{Until: day(4)}
-			j.Progress.Skips = []core.Skip{{From: day(5), Through: day(7)}}
+			j.Progress.Skips = []jobtype.Skip{{From: day(5), Through: day(7)}}
 		}, time.Time{}, []int{4, 8, 9}},
 	} {
 		j := &core.JobStatus{ID: "j", Schedule: core.Cron("0 0 * * *", "UTC"), Next: day(2)}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -21,7 +22,7 @@ const (
 )
 
 // activityByClass returns the activity of the live pods, in one list for each queue and handler.
-func (c *Cluster) activityByClass() (classes [][]*core.Activity) {
+func (c *Cluster) activityByClass() (classes [][]*admin.Activity) {
 	type class struct {
 		queue, handler string
 		tasks          bool
@@ -46,8 +47,8 @@ func (c *Cluster) activityByClass() (classes [][]*core.Activity) {
 type outage struct {
 	since    time.Time
 	attempts int
-	tasks    []core.FailingTask // starting with the latest failure
-	newTasks int                // those whose first failure came after the last success
+	tasks    []admin.FailingTask // starting with the latest failure
+	newTasks int                 // those whose first failure came after the last success
 }
 
 // maxExamples limits the tasks that are read for one outage.
@@ -64,8 +65,8 @@ func (o *outage) examples() (ids []string) {
 }
 
 // add adds a task, unless another pod has named it already.
-func (o *outage) add(task core.FailingTask, lastSuccess time.Time) {
-	same := func(other core.FailingTask) bool {
+func (o *outage) add(task admin.FailingTask, lastSuccess time.Time) {
+	same := func(other admin.FailingTask) bool {
 		return other.ID == task.ID && (task.ID != "" || other.Since.Equal(task.Since))
 	}
 	if slices.ContainsFunc(o.tasks, same) {
@@ -79,9 +80,9 @@ func (o *outage) add(task core.FailingTask, lastSuccess time.Time) {
 }
 
 // outageOf combines the pods' activity in one class. The result has no tasks if there is no outage.
-func (c *Cluster) outageOf(pods []*core.Activity) *outage {
-	lastSuccess := slices.MaxFunc(pods, func(a, b *core.Activity) int { return a.Succeeded.Compare(b.Succeeded) }).Succeeded
-	slices.SortStableFunc(pods, func(a, b *core.Activity) int { return b.Failed.Last.Compare(a.Failed.Last) })
+func (c *Cluster) outageOf(pods []*admin.Activity) *outage {
+	lastSuccess := slices.MaxFunc(pods, func(a, b *admin.Activity) int { return a.Succeeded.Compare(b.Succeeded) }).Succeeded
+	slices.SortStableFunc(pods, func(a, b *admin.Activity) int { return b.Failed.Last.Compare(a.Failed.Last) })
 
 	o := &outage{}
 	settled := false // the other pods have had time to publish their successes
@@ -176,7 +177,7 @@ func (c *Cluster) failingPods() (found []Problem) {
 			if failed.Fresh < podFailures || c.Now.Sub(failed.First) < failingFor || pod.Cordoned || pod.Draining || reported {
 				continue
 			}
-			working := slices.IndexFunc(pods, func(other *core.Activity) bool { return workedDuring(other, failed) })
+			working := slices.IndexFunc(pods, func(other *admin.Activity) bool { return workedDuring(other, failed) })
 			if working < 0 {
 				continue
 			}
@@ -193,6 +194,6 @@ func (c *Cluster) failingPods() (found []Problem) {
 
 // workedDuring reports whether a pod completed attempts during another pod's failures, and not only
 // before or after an outage that both had. The second allows for a burst that reaches one pod first.
-func workedDuring(a *core.Activity, failed *core.FailedAttempts) bool {
+func workedDuring(a *admin.Activity, failed *admin.FailedAttempts) bool {
 	return !a.WorkingSince.IsZero() && a.WorkingSince.Before(failed.LastFresh.Add(time.Second)) && !a.Succeeded.Before(failed.First)
 }

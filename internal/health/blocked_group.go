@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -18,7 +19,7 @@ func (c *Cluster) blockedGroups() (found []Problem) {
 	return found
 }
 
-func (c *Cluster) blockedGroup(blocked *core.OverdueTasks) *Problem {
+func (c *Cluster) blockedGroup(blocked *admin.OverdueTasks) *Problem {
 	first := &blocked.Oldest
 	p := &Problem{Kind: TasksStalled, Subject: first.ID, Severity: Severe, Task: first, Count: blocked.Count, AtLeast: true}
 	limit := busyStall

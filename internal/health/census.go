@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // UnservedClass returns the problem of counted jobs whose handler no pod has, or nil. Its Count can be 0
 // if the survey holds all such jobs.
-func (x *Judge) UnservedClass(class *core.JobCount) *Problem {
+func (x *Judge) UnservedClass(class *admintype.JobCount) *Problem {
 	if class.Handler == "" {
 		return nil
 	}
@@ -51,7 +53,7 @@ func UnreadDelays(count int) *Problem {
 }
 
 // CensusAge describes how current the counts of a census are.
-func CensusAge(c *core.Census, now time.Time) string {
+func CensusAge(c *admin.Census, now time.Time) string {
 	text := "the counts are lower bounds, because the first count of all jobs has not finished"
 	if !c.Counted.IsZero() {
 		text = "the counts are up to " + max(time.Second, now.Sub(c.Counted)).Round(time.Second).String() + " old"

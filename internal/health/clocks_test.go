@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // TestClocksAreCompared checks two pods whose clocks differ, even if each is
@@ -31,7 +32,7 @@ func TestClocksAreCompared(t *testing.T) {
 		{[]core.Pod{pod("a", 400*time.Millisecond, 0), pod("b", -900*time.Millisecond, time.Hour)}, ""},
 		{[]core.Pod{pod("a", 0, 0), pod("b", time.Hour, 0)}, ""},
 	} {
-		found := NewCluster(&core.Survey{Now: now, Pods: tc.pods}).clockProblems()
+		found := NewCluster(&admin.Survey{Now: now, Pods: tc.pods}).clockProblems()
 		found = slices.DeleteFunc(found, func(p Problem) bool { return p.IsSevere() })
 		switch {
 		case tc.want == "" && len(found) == 0:
@@ -47,7 +48,7 @@ func TestClocksAreCompared(t *testing.T) {
 func TestClocksThatStopPods(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	found := NewCluster(&core.Survey{Now: now, Pods: []core.Pod{
+	found := NewCluster(&admin.Survey{Now: now, Pods: []core.Pod{
 		{Name: "wrong", Slots: 1, Beat: now, Skew: time.Hour, ClockOff: true},
 		{Name: "new", Slots: 1, Beat: now, ClockOff: true},
 		{Name: "right", Slots: 1, Beat: now},
@@ -68,7 +69,7 @@ func TestBackendClockAhead(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for beat, want := range map[time.Time]Severity{now.Add(time.Hour): Notice, now: Severe} {
-		c := NewCluster(&core.Survey{Now: now.Add(time.Hour), Pods: []core.Pod{{Beat: beat}}})
+		c := NewCluster(&admin.Survey{Now: now.Add(time.Hour), Pods: []core.Pod{{Beat: beat}}})
 		if found := c.ApplyProbe(Probe{Skew: -time.Hour}); len(found) != 1 || found[0].Severity != want || !c.Now.Equal(beat) {
 			t.Errorf("with a heartbeat at %v: the time is %v, and the problems are %+v", beat, c.Now, found)
 		}

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A Cluster holds the facts from which problems are derived. The Read methods add those that a survey
@@ -11,22 +13,22 @@ import (
 type Cluster struct {
 	Judge
 
-	Survey *core.Survey
+	Survey *admin.Survey
 
 	Queues      []core.QueueStatus
 	FailedTasks int // at most [MaxFailedTasks]
 	Calendars   []core.Calendar
-	Tokens      []core.Token
-	OwnToken    core.Token // the times of the caller's token, if the caller may not list Tokens
+	Tokens      []admintype.Token
+	OwnToken    admintype.Token // the times of the caller's token, if the caller may not list Tokens
 
-	Open        []core.OpenProblem // see open.go
-	StoreUnread bool               // Store is empty only because it was not read
+	Open        []admin.OpenProblem // see open.go
+	StoreUnread bool                // Store is empty only because it was not read
 
 	tasks KnownJobs // the tasks that the queues and the pods' activity name
 }
 
 // NewCluster returns a cluster with the facts of a survey.
-func NewCluster(survey *core.Survey) *Cluster {
+func NewCluster(survey *admin.Survey) *Cluster {
 	judge := Judge{Now: survey.Now, Pods: survey.Pods, Jobs: survey.Jobs, PastHolds: survey.PastHolds, Migrating: survey.Migration != nil}
 	judge.Overrides = survey.Overrides
 	if survey.Maintenance != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // MaxFailedTasks is the number of failed tasks at which [Cluster.Read] stops counting.
@@ -13,14 +14,14 @@ const MaxFailedTasks = 10_000
 // These limits bound the single jobs that a Cluster reads.
 const (
 	maxUpstreamReads = 200
-	maxTaskReads     = 200 + core.MaxOpenProblems
+	maxTaskReads     = 200 + admin.MaxOpenProblems
 )
 
 // A Source reads the facts of a cluster. It has the methods of [core.Scheduler].
 type Source interface {
 	JobReader
 
-	Survey(ctx context.Context, q core.SurveyQuery) (*core.Survey, error)
+	Survey(ctx context.Context, q admin.SurveyQuery) (*admin.Survey, error)
 	Queues(ctx context.Context) ([]core.QueueStatus, error)
 	CountFailedTasks(ctx context.Context, limit int) (int, error)
 	Calendars(ctx context.Context) ([]core.Calendar, error)
@@ -92,12 +93,12 @@ func ReadAround(ctx context.Context, s Source, job *core.JobStatus) (*Cluster, e
 		return nil, err
 	}
 
-	query := core.SurveyQuery{CensusOnly: true}
+	query := admin.SurveyQuery{CensusOnly: true}
 	switch {
 	case job.IsTask() && (job.Ordered || !DueTime(job).IsZero()):
-		query = core.SurveyQuery{TasksOnly: true}
+		query = admin.SurveyQuery{TasksOnly: true}
 	case required.hasCycle(), !job.IsTask() && severityNeedsLinks(job):
-		query = core.SurveyQuery{}
+		query = admin.SurveyQuery{}
 	}
 	survey, err := s.Survey(ctx, query)
 	if err != nil {

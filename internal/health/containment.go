@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // suspectProblem reports that work waits on a pod for runs that may crash it, or returns nil.
@@ -56,7 +57,7 @@ func (c *Cluster) withEjectedPods(failing []Problem) []Problem {
 // failedRecently reports whether a pod's activity still shows failures. An ejection itself lasts until
 // the next trial, which never comes if the handler has no more work.
 func (c *Cluster) failedRecently(pod *core.Pod) bool {
-	return slices.ContainsFunc(c.Survey.Activity, func(a core.Activity) bool { return a.Session == pod.Session && a.Failed.Count > 0 })
+	return slices.ContainsFunc(c.Survey.Activity, func(a admin.Activity) bool { return a.Session == pod.Session && a.Failed.Count > 0 })
 }
 
 func failingPodRemedy(pod *core.Pod) Remedy {

@@ -3,11 +3,11 @@ package health
 import (
 	"maps"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // OtherJobs counts the jobs that the survey of a large cluster does not hold.
-func (c *Cluster) OtherJobs() []core.JobCount {
+func (c *Cluster) OtherJobs() []admintype.JobCount {
 	if c.Survey.Census == nil {
 		return nil
 	}
@@ -15,7 +15,7 @@ func (c *Cluster) OtherJobs() []core.JobCount {
 }
 
 // AnyUnserved reports whether some of the counted jobs will fire although no pod can run them.
-func (c *Cluster) AnyUnserved(count *core.JobCount) bool {
+func (c *Cluster) AnyUnserved(count *admintype.JobCount) bool {
 	p := c.UnservedClass(count)
 	return p != nil && p.Count > 0
 }

@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/credexpiry"
 )
 
 // tokenProblems reports the tokens that expire soon.
 func (c *Cluster) tokenProblems() (found []Problem) {
-	check := func(t *core.Token, description string) {
+	check := func(t *admintype.Token, description string) {
 		if t.Expires.IsZero() || !t.Revoked.IsZero() || c.Now.After(t.Expires) || !credexpiry.Soon(t.Created, t.Expires, c.Now) {
 			return
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -115,7 +115,7 @@ func (g *Group) Title() string {
 		title = cmp.Or(info.plural, title)
 	}
 	if g.Times > 1 {
-		title += " " + explain.InARow(core.FailureStreak{Times: g.Times, AtLeast: g.AtLeast})
+		title += " " + explain.InARow(jobtype.FailureStreak{Times: g.Times, AtLeast: g.AtLeast})
 	}
 	if g.AtLeast && info.area == AreaTasks && strings.HasPrefix(title, "%s") {
 		title = "At least " + title

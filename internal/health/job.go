@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -24,8 +26,8 @@ type Judge struct {
 	ReadAt time.Time // when the job in question was read, if that was long after Now
 
 	Store     StoreReport
-	Holds     []core.Hold
-	PastHolds []core.HoldPeriod
+	Holds     []admintype.Hold
+	PastHolds []admintype.HoldPeriod
 	Overrides []core.Override
 	Migrating bool // some jobs may be in another store
 
@@ -169,7 +171,7 @@ func (x *Judge) silence(j *core.JobStatus, others []Problem) *Problem {
 		Cause:  fmt.Sprintf("no successful run since %s; expected one within %s", since, timetext.Short(limit)),
 		Remedy: Advise("check the job's schedule, and ", runJob(j.ID)),
 	}
-	if slices.ContainsFunc(j.Recent, func(o core.Outcome) bool { return o.Kind == core.Succeeded && o.Work != core.RegularWork }) {
+	if slices.ContainsFunc(j.Recent, func(o core.Outcome) bool { return o.Kind == core.Succeeded && o.Work != jobtype.RegularWork }) {
 		p.Cause += "; runs with custom values and backfills of past times do not count"
 	}
 	if len(others) > 0 {

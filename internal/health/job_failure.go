@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -56,7 +57,7 @@ func (x *Judge) lastingRetries(j *core.JobStatus) *Problem {
 		failingTime := x.timeSince(since, &j.Job)
 		missed, _ := missedDuring(j, failingTime)
 		missed += len(j.Pending) - 1 // runs that may overlap pile up instead
-		harmless := r.Work != core.RegularWork && missed == 0
+		harmless := r.Work != jobtype.RegularWork && missed == 0
 		if harmless || failingTime < longRun || failingTime < veryLongRun && missed < manyFireTimes {
 			continue
 		}

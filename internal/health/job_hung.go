@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -81,7 +82,7 @@ func (x *Judge) RunProblem(j *core.JobStatus, r *core.RunStatus) *Problem {
 	if blocks {
 		cause += ", while " + effect
 	}
-	awaited := r.Work == core.RegularWork && !j.LastSuccess.After(r.Claimed) // no overlapping run has done the work
+	awaited := r.Work == jobtype.RegularWork && !j.LastSuccess.After(r.Claimed) // no overlapping run has done the work
 	late := awaited && took >= lateResult && !explain.LastSuccess(j).IsZero()
 	return &Problem{
 		Kind: JobHung, Severity: severeIf(blocks || late), Since: r.Claimed, Cause: cause,

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -29,7 +30,7 @@ func IrregularFailure(j *core.JobStatus) *Problem {
 
 func irregularCause(j *core.JobStatus, o *core.Outcome) string {
 	run := "a run with custom values"
-	if o.Work == core.PastWork {
+	if o.Work == jobtype.PastWork {
 		run = "the backfill of " + explain.UTC(o.Nominal)
 	}
 	cause := run + " " + explain.OutcomePhrase(o.Kind)
@@ -52,10 +53,10 @@ func repeatAdvice(j *core.JobStatus, latest *core.Outcome) Remedy {
 	switch {
 	case latest.Count > 1:
 		return Advise("repeat the runs that you still need; they are too many to track, so dismiss the failures afterwards")
-	case latest.Work == core.CustomWork:
+	case latest.Work == jobtype.CustomWork:
 		return Advise("repeat the run with the same values")
 	}
-	backfills := slices.DeleteFunc(slices.Clone(j.IrregularFailures), func(o core.Outcome) bool { return o.Work != core.PastWork })
+	backfills := slices.DeleteFunc(slices.Clone(j.IrregularFailures), func(o core.Outcome) bool { return o.Work != jobtype.PastWork })
 	if times := latestRange(j, backfills); !times.last.IsZero() {
 		return backfillAdvice(j, times)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -17,7 +18,7 @@ func fixError(theError, then Remedy) Remedy {
 // errorOfRegularWork refers to the error of the job's latest failed regular run. It names that run's time if
 // the latest run did other work, because "belfry why" explains the latest run by default.
 func errorOfRegularWork(j *core.JobStatus) Remedy {
-	if last := explain.LastFailure(j); last != nil && len(j.Recent) > 0 && j.Recent[0].Work != core.RegularWork {
+	if last := explain.LastFailure(j); last != nil && len(j.Recent) > 0 && j.Recent[0].Work != jobtype.RegularWork {
 		return errorOfRun(j.ID, last.Fire)
 	}
 	return errorOf(j.ID)
@@ -47,7 +48,7 @@ func rerunAdvice(j *core.JobStatus) Remedy {
 func manualRunAdvice(j *core.JobStatus) Remedy {
 	run := runJob(j.ID)
 	switch {
-	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Cause == core.CauseManual && r.Work == core.RegularWork }):
+	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Cause == core.CauseManual && r.Work == jobtype.RegularWork }):
 		return Advise("wait for the run that is already in progress")
 	case len(j.Params) > 0 && (j.Schedule != core.Manual() || j.Join != nil):
 		return Advise(run, " without changing its parameters")
@@ -92,7 +93,7 @@ func timeOf(j *core.JobStatus, o *core.Outcome) time.Time {
 // backfillAdvice names no command while a backfill of those times is in progress, because a second
 // one would run them, and the jobs downstream, again.
 func backfillAdvice(j *core.JobStatus, times fireRange) Remedy {
-	queued := func(f core.Fill) bool { return !f.Next.After(times.last) && f.To.After(times.first) }
+	queued := func(f jobtype.Fill) bool { return !f.Next.After(times.last) && f.To.After(times.first) }
 	live := func(r core.RunStatus) bool {
 		return r.Cause == core.CauseBackfill && !r.Nominal.Before(times.first) && !r.Nominal.After(times.last)
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestJoinWithoutAWindowIsANotice(t *testing.T) {
@@ -15,7 +17,7 @@ func TestJoinWithoutAWindowIsANotice(t *testing.T) {
 		reported bool
 	}{
 		"one success has arrived": {func(_, _ *core.JobStatus) {}, true},
-		"no success has arrived":  {func(join, _ *core.JobStatus) { join.Join = &core.JoinStatus{Missing: join.Requires} }, true},
+		"no success has arrived":  {func(join, _ *core.JobStatus) { join.Join = &jobtype.JoinStatus{Missing: join.Requires} }, true},
 		"with a window":           {func(join, _ *core.JobStatus) { join.RequiresWithin = 2 * time.Hour }, false},
 		"paused join":             {func(join, _ *core.JobStatus) { join.Paused = &core.Paused{} }, false},
 		"more frequent upstream":  {func(_, b *core.JobStatus) { b.Schedule = core.Every(time.Hour) }, false},
@@ -27,7 +29,7 @@ func TestJoinWithoutAWindowIsANotice(t *testing.T) {
 		a := core.JobStatus{ID: "a", Schedule: core.Cron("0 2 * * *", "UTC"), OnSuccess: []string{"report"}}
 		b := core.JobStatus{ID: "b", Schedule: core.Cron("30 3 * * *", "UTC"), OnSuccess: []string{"report"}}
 		c.change(join, &b)
-		cluster := NewCluster(&core.Survey{Now: joinNow(), Jobs: []core.JobStatus{a, b, *join}})
+		cluster := NewCluster(&admin.Survey{Now: joinNow(), Jobs: []core.JobStatus{a, b, *join}})
 		if err := cluster.ReadJoins(t.Context(), &fakeReader{errs: map[string]error{"b": core.ErrForbidden}}, 1); err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -13,7 +14,7 @@ func TestHealthNamesTheCause(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	judge := Judge{Now: now, Pods: []core.Pod{{Queues: []string{core.DefaultQueue}, Handlers: []string{"a"}, Beat: now}}}
-	backlog := &core.DownstreamBacklog{Runs: map[string]int{"load": 32}, Blocking: true}
+	backlog := &jobtype.DownstreamBacklog{Runs: map[string]int{"load": 32}, Blocking: true}
 	for _, c := range []struct {
 		job            core.JobStatus
 		state, problem string
@@ -21,7 +22,7 @@ func TestHealthNamesTheCause(t *testing.T) {
 		{core.JobStatus{Downstream: backlog, Next: now.Add(-time.Minute)}, StateOverdue, "load (32 waiting)"},
 		{core.JobStatus{AwaitsMigration: true, Next: now.Add(-time.Minute)}, StateOverdue, "waiting for a migration"},
 		{core.JobStatus{Downstream: backlog}, StateWaiting, "load (32 waiting)"},
-		{core.JobStatus{PodFailure: &core.PodFailure{Latest: core.Outcome{Kind: core.TimedOut, Pod: "b"}}}, StateFailing, "on pod b: the run timed out"},
+		{core.JobStatus{PodFailure: &jobtype.PodFailure{Latest: core.Outcome{Kind: core.TimedOut, Pod: "b"}}}, StateFailing, "on pod b: the run timed out"},
 	} {
 		c.job.Job = core.Job{ID: "a", Schedule: core.Every(time.Hour)}
 		if h := judge.Health(&c.job); h.State != c.state || !strings.Contains(h.Problem, c.problem) {
@@ -47,7 +48,7 @@ func TestShortDelayDoesNotHideAFailure(t *testing.T) {
 			Next:   now.Add(-c.late),
 			Recent: []core.Outcome{{Kind: core.Failed, Started: now.Add(-c.lastRun), Ended: now.Add(-c.lastRun)}},
 
-			FailureStreak: &core.FailureStreak{Times: 1},
+			FailureStreak: &jobtype.FailureStreak{Times: 1},
 		}
 		stalled, failing := judge.delay(&job) != nil, IsFailing(&job)
 		if h := judge.Health(&job); h.State != c.want || !stalled || !failing {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // maxCycleSearch limits the number of jobs that one search for a cycle of joins visits or reads.
@@ -16,7 +17,7 @@ type JoinStarters map[string][]string
 
 // FindJoinStarters finds the starters of the joins in required. It returns nil if these joins form
 // no cycle, or if the survey may lack some link.
-func FindJoinStarters(survey *core.Survey, required KnownJobs) JoinStarters {
+func FindJoinStarters(survey *admin.Survey, required KnownJobs) JoinStarters {
 	if survey.Census != nil || survey.Migration != nil || survey.Scoped || !required.hasCycle() {
 		return nil
 	}

@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestCycleOfJoins(t *testing.T) {
@@ -11,30 +14,30 @@ func TestCycleOfJoins(t *testing.T) {
 	join := func(id, requires, next string) core.JobStatus {
 		return core.JobStatus{
 			ID: id, Requires: []string{requires}, OnSuccess: []string{next},
-			Join: &core.JoinStatus{Missing: []string{requires}},
+			Join: &jobtype.JoinStatus{Missing: []string{requires}},
 		}
 	}
 	const outside = 3
 	for name, c := range map[string]struct {
-		change  func(*core.Survey)
+		change  func(*admin.Survey)
 		blocked bool
 	}{
-		"idle":                  {func(*core.Survey) {}, true},
-		"extra link inside":     {func(v *core.Survey) { v.Jobs[0].OnEnd = []string{"b"} }, true},
-		"link from outside":     {func(v *core.Survey) { v.Jobs[outside].OnFailure = []string{"c"} }, false},
-		"running":               {func(v *core.Survey) { v.Jobs[2].Pending = []core.RunStatus{{State: core.RunStarted}} }, false},
-		"delivering":            {func(v *core.Survey) { v.Jobs[2].Downstream = &core.DownstreamBacklog{} }, false},
-		"waits for another job": {func(v *core.Survey) { v.Jobs[2].Join.Missing = []string{"other"} }, false},
-		"large store":           {func(v *core.Survey) { v.Census = &core.Census{} }, false},
-		"limited scope":         {func(v *core.Survey) { v.Scoped = true }, false},
-		"migration":             {func(v *core.Survey) { v.Migration = &core.Migration{} }, false},
-		"unreadable job":        {func(v *core.Survey) { v.Jobs[outside].Problem = "corrupt" }, false},
-		"required job outside": {func(v *core.Survey) {
+		"idle":                  {func(*admin.Survey) {}, true},
+		"extra link inside":     {func(v *admin.Survey) { v.Jobs[0].OnEnd = []string{"b"} }, true},
+		"link from outside":     {func(v *admin.Survey) { v.Jobs[outside].OnFailure = []string{"c"} }, false},
+		"running":               {func(v *admin.Survey) { v.Jobs[2].Pending = []core.RunStatus{{State: core.RunStarted}} }, false},
+		"delivering":            {func(v *admin.Survey) { v.Jobs[2].Downstream = &jobtype.DownstreamBacklog{} }, false},
+		"waits for another job": {func(v *admin.Survey) { v.Jobs[2].Join.Missing = []string{"other"} }, false},
+		"large store":           {func(v *admin.Survey) { v.Census = &admin.Census{} }, false},
+		"limited scope":         {func(v *admin.Survey) { v.Scoped = true }, false},
+		"migration":             {func(v *admin.Survey) { v.Migration = &admintype.Migration{} }, false},
+		"unreadable job":        {func(v *admin.Survey) { v.Jobs[outside].Problem = "corrupt" }, false},
+		"required job outside": {func(v *admin.Survey) {
 			v.Jobs[1].Requires = []string{"c", "other"}
 			v.Jobs[outside].OnSuccess = []string{"b"}
 		}, true},
 	} {
-		survey := &core.Survey{Jobs: []core.JobStatus{join("a", "b", "c"), join("b", "c", "a"), join("c", "a", "b"), {ID: "other"}}}
+		survey := &admin.Survey{Jobs: []core.JobStatus{join("a", "b", "c"), join("b", "c", "a"), join("c", "a", "b"), {ID: "other"}}}
 		c.change(survey)
 		required, err := ReadRequiredJobs(t.Context(), &fakeReader{}, survey.Jobs, 0)
 		if err != nil {

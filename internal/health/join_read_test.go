@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // anyJobReader has a job for every ID.
@@ -16,8 +17,8 @@ func (anyJobReader) Job(_ context.Context, id string) (core.JobStatus, error) {
 
 func TestMissingUpstreamJobsAreReadFirst(t *testing.T) {
 	joins := []core.JobStatus{
-		{ID: "first", Requires: []string{"a", "b"}, Join: &core.JoinStatus{Missing: []string{"b"}}},
-		{ID: "second", Requires: []string{"c", "d"}, Join: &core.JoinStatus{Missing: []string{"d"}}},
+		{ID: "first", Requires: []string{"a", "b"}, Join: &jobtype.JoinStatus{Missing: []string{"b"}}},
+		{ID: "second", Requires: []string{"c", "d"}, Join: &jobtype.JoinStatus{Missing: []string{"d"}}},
 	}
 	required, err := ReadRequiredJobs(t.Context(), anyJobReader{}, joins, 2)
 	if err != nil || len(required) != 2 || required["b"] == nil || required["d"] == nil {

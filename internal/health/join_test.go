@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func joinNow() time.Time { return time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC) }
@@ -17,8 +18,8 @@ func joinNow() time.Time { return time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC) }
 func partWayJoin() *core.JobStatus {
 	return &core.JobStatus{
 		ID: "report", Schedule: core.Manual(), Requires: []string{"a", "b"},
-		Join: &core.JoinStatus{
-			Succeeded: []core.UpstreamSuccess{{Job: "a", Nominal: joinNow().Add(-time.Hour)}},
+		Join: &jobtype.JoinStatus{
+			Succeeded: []jobtype.UpstreamSuccess{{Job: "a", Nominal: joinNow().Add(-time.Hour)}},
 			Missing:   []string{"b"},
 		},
 	}
@@ -28,11 +29,11 @@ func TestJoinHealth(t *testing.T) {
 	t.Parallel()
 	running := []core.RunStatus{{State: core.RunStarted}}
 	failed := []core.Outcome{{Kind: core.Failed, Error: "secret"}}
-	once := &core.FailureStreak{Times: 1}
+	once := &jobtype.FailureStreak{Times: 1}
 	retryIn := func(d time.Duration) []core.RunStatus {
 		return []core.RunStatus{{Attempt: 2, State: core.RunWaiting, At: joinNow().Add(d)}}
 	}
-	outbox := &core.DownstreamBacklog{Runs: map[string]int{"report": 1}}
+	outbox := &jobtype.DownstreamBacklog{Runs: map[string]int{"report": 1}}
 	for _, c := range []struct {
 		name    string
 		change  func(join, b *core.JobStatus)
@@ -45,7 +46,7 @@ func TestJoinHealth(t *testing.T) {
 		{"retry is due", func(_, b *core.JobStatus) { b.Pending = retryIn(-time.Minute) }, "retry due since 2026-03-01T02:59:00Z", ""},
 		{"snoozed", func(_, b *core.JobStatus) {
 			b.Pending = retryIn(time.Minute)
-			b.Pending[0].Attempts = []core.Attempt{{Snoozed: true}}
+			b.Pending[0].Attempts = []jobtype.Attempt{{Snoozed: true}}
 		}, "b (a run is waiting to start)", ""},
 		{"overdue", func(_, b *core.JobStatus) { b.Next = joinNow().Add(-time.Minute) }, "overdue since", ""},
 		{"manual", func(_, b *core.JobStatus) { b.Next = time.Time{} }, "starts only manually or after another job", ""},
@@ -77,7 +78,7 @@ func TestJoinHealth(t *testing.T) {
 		{"unlinked", func(_, b *core.JobStatus) { b.OnSuccess = []string{"x"} }, "has no on_success link to report", "belfry job update b --on-success x --on-success report"},
 		{"unlinked in a file", func(_, b *core.JobStatus) {
 			b.OnSuccess = nil
-			b.Source = &core.Source{Name: "jobs.yaml"}
+			b.Source = &jobtype.Source{Name: "jobs.yaml"}
 		}, "has no on_success link", "add report to on_success of b in jobs.yaml"},
 		{"deleted during a run", func(_, b *core.JobStatus) {
 			b.Deleted = true

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 	"github.com/belfry-io/belfry/internal/explain"
 )
@@ -54,7 +55,7 @@ func (x *Judge) windowObstacle(join *core.JobStatus) Obstacle {
 
 // hasStandardRun reports whether the job has a live run without custom values, which may repair a round.
 func hasStandardRun(j *core.JobStatus) bool {
-	return slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Work != core.CustomWork })
+	return slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return r.Work != jobtype.CustomWork })
 }
 
 // mayDeliver reports whether a required job has work in progress that may repair a round.
@@ -72,7 +73,7 @@ func (x *Judge) missedOutcomes(join, upstream *core.JobStatus, lastRun time.Time
 		o := &upstream.Recent[i]
 		fire := timeOf(upstream, o)
 		skippedInAdvance := o.Kind == core.SkippedMisfire && fire.After(o.Ended)
-		harmless := o.Kind == core.Succeeded || o.Work == core.CustomWork || skippedInAdvance
+		harmless := o.Kind == core.Succeeded || o.Work == jobtype.CustomWork || skippedInAdvance
 		if harmless || !o.Ended.After(lastRun) || x.Now.Sub(fire) <= join.RequiresWithin {
 			continue
 		}
@@ -93,7 +94,7 @@ func (x *Judge) lastRegularRun(join *core.JobStatus) time.Time {
 	last := join.LastSuccess
 	for i := range join.Recent {
 		switch o := &join.Recent[i]; {
-		case o.Started.IsZero(), o.Work == core.CustomWork:
+		case o.Started.IsZero(), o.Work == jobtype.CustomWork:
 		case x.isIrregularRound(join, o.Nominal):
 			last = time.Time{}
 		default:
@@ -113,7 +114,7 @@ func (x *Judge) lastRegularRun(join *core.JobStatus) time.Time {
 // round of the given time.
 func (x *Judge) isIrregularRound(join *core.JobStatus, round time.Time) bool {
 	inRound := func(o core.Outcome) bool {
-		irregular := o.Cause == core.CauseBackfill || o.Work == core.CustomWork && o.Kind == core.Succeeded
+		irregular := o.Cause == core.CauseBackfill || o.Work == jobtype.CustomWork && o.Kind == core.Succeeded
 		return irregular && round.Sub(o.Nominal).Abs() <= join.RequiresWithin
 	}
 	return slices.ContainsFunc(join.Requires, func(id string) bool { return slices.ContainsFunc(x.Required[id].Recent, inRound) })
@@ -128,7 +129,7 @@ func (x *Judge) successesAround(join *core.JobStatus, at time.Time) (succeeded [
 			history = job.Recent
 		}
 		switch {
-		case slices.ContainsFunc(join.Join.Succeeded, func(s core.UpstreamSuccess) bool { return s.Job == required && near(s.Nominal) }),
+		case slices.ContainsFunc(join.Join.Succeeded, func(s jobtype.UpstreamSuccess) bool { return s.Job == required && near(s.Nominal) }),
 			slices.ContainsFunc(history, func(o core.Outcome) bool { return near(cmp.Or(o.Nominal, o.Fire)) && succeededFor(&o, join, at) }):
 			succeeded = append(succeeded, required)
 		case !slices.ContainsFunc(history, func(o core.Outcome) bool { return near(cmp.Or(o.Nominal, o.Fire)) || near(o.Through) }):
@@ -142,9 +143,9 @@ func (x *Judge) successesAround(join *core.JobStatus, at time.Time) (succeeded [
 // can use. It cannot if the join had already run with that success.
 func succeededFor(o *core.Outcome, join *core.JobStatus, round time.Time) bool {
 	usedEarlier := func(run core.Outcome) bool {
-		return !run.Started.IsZero() && run.Work != core.CustomWork && !run.Fire.Before(o.Ended) && run.Fire.Before(round)
+		return !run.Started.IsZero() && run.Work != jobtype.CustomWork && !run.Fire.Before(o.Ended) && run.Fire.Before(round)
 	}
-	return o.Kind == core.Succeeded && o.Work != core.CustomWork && !slices.ContainsFunc(join.Recent, usedEarlier)
+	return o.Kind == core.Succeeded && o.Work != jobtype.CustomWork && !slices.ContainsFunc(join.Recent, usedEarlier)
 }
 
 // schedulesNeverMeet reports whether all required jobs have fixed fire times, and the search finds no

@@ -7,7 +7,7 @@ type Kind string
 
 // These are the kinds of problems. Each comment gives the condition, when the problem is severe, and
 // the kind of its notification, which is sent only for a severe problem unless the comment says
-// otherwise. [core.Work] defines a regular run.
+// otherwise. [jobtype.Work] defines a regular run.
 //
 // Attempts are judged for each queue and handler, so the successes of one team can hide the failures
 // of another team in the same queue. A pod's alerts also end once the pod has been absent for two

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -28,7 +30,7 @@ func Held(pods []core.Pod, job *core.Job, now time.Time) Obstacle {
 
 // OnHold reports whether a hold stops the job. Unlike [Held], it does not need a live pod.
 func (x *Judge) OnHold(job *core.Job) bool {
-	return x.groupHold(job) != nil || slices.ContainsFunc(x.Holds, func(h core.Hold) bool { return h.Stops(job) })
+	return x.groupHold(job) != nil || slices.ContainsFunc(x.Holds, func(h admintype.Hold) bool { return admin.HoldStops(&h, job) })
 }
 
 // timeSince returns the time that has passed since from, without the time in which holds stopped the job.
@@ -36,19 +38,19 @@ func (x *Judge) timeSince(from time.Time, job *core.Job) time.Duration {
 	periods := slices.Clone(x.PastHolds)
 	for i := range x.Holds {
 		h := &x.Holds[i]
-		periods = append(periods, core.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: x.Now})
+		periods = append(periods, admintype.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: x.Now})
 	}
 	if hold := x.groupHold(job); hold != nil {
-		periods = append(periods, core.HoldPeriod{From: hold.Since, To: x.Now})
+		periods = append(periods, admintype.HoldPeriod{From: hold.Since, To: x.Now})
 	}
-	slices.SortFunc(periods, func(a, b core.HoldPeriod) int { return a.From.Compare(b.From) })
+	slices.SortFunc(periods, func(a, b admintype.HoldPeriod) int { return a.From.Compare(b.From) })
 
 	total := x.Now.Sub(from)
 	for _, period := range periods {
 		start := explain.Later(period.From, from)
 		length := min(period.To.Sub(start), x.Now.Sub(start))
-		hold := core.Hold{Queue: period.Queue, Strict: period.Strict}
-		if length > 0 && hold.Stops(job) {
+		hold := admintype.Hold{Queue: period.Queue, Strict: period.Strict}
+		if length > 0 && admin.HoldStops(&hold, job) {
 			total -= length
 			from = start.Add(length)
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -20,17 +20,17 @@ const (
 
 // Migration describes a store's migration status as a problem. The problem is severe unless a command
 // is working on the migration and can finish it.
-func Migration(m *core.Migration, now time.Time) Problem {
+func Migration(m *admintype.Migration, now time.Time) Problem {
 	p := Problem{Kind: Migrating, Subject: string(Migrating), Severity: Notice, Since: m.Started}
 	peer := cmp.Or(m.Peer, "another backend")
 	command := "belfry migrate"
 	switch m.Role {
-	case core.MigrationStandby:
+	case admintype.MigrationStandby:
 		p.Severity = Severe
 		p.Cause = "the backend is on standby, so its jobs do not run"
 		p.Remedy = Advise("run belfry migrate or belfry restore; to use the backend without either, run belfry migrate --abandon")
 		return p
-	case core.MigrationSource:
+	case admintype.MigrationSource:
 		if !m.Finished.IsZero() {
 			p.Severity = Severe
 			p.Cause = "the jobs have moved to " + peer
@@ -38,7 +38,7 @@ func Migration(m *core.Migration, now time.Time) Problem {
 			return p
 		}
 		p.Cause = "the jobs are moving to " + peer
-	case core.MigrationRestore:
+	case admintype.MigrationRestore:
 		p.Cause = "the jobs are being restored from " + peer
 		command = "belfry restore"
 	default:
@@ -62,9 +62,9 @@ func Migration(m *core.Migration, now time.Time) Problem {
 
 // mayBeEvacuated reports whether the store's jobs may all have moved back. A full store cannot record
 // that, so its status looks like an interrupted migration.
-func mayBeEvacuated(m *core.Migration) bool {
+func mayBeEvacuated(m *admintype.Migration) bool {
 	if m.Reverses {
-		return m.Role == core.MigrationSource
+		return m.Role == admintype.MigrationSource
 	}
-	return m.Role == core.MigrationTarget
+	return m.Role == admintype.MigrationTarget
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // TestObstaclesKeepTheirOrder starts with a task that meets every obstacle, and removes the first
@@ -15,7 +17,7 @@ func TestObstaclesKeepTheirOrder(t *testing.T) {
 	task := &core.JobStatus{
 		ID: "work~1", Handler: "work", Group: "g", GroupLimit: 2, GroupRate: rate,
 		AwaitsMigration: true,
-		Downstream:      &core.DownstreamBacklog{Blocking: true},
+		Downstream:      &jobtype.DownstreamBacklog{Blocking: true},
 		Pending: []core.RunStatus{
 			{State: core.RunStarted},
 			{State: core.RunQueued, Suspect: true},
@@ -26,7 +28,7 @@ func TestObstaclesKeepTheirOrder(t *testing.T) {
 		SuspectsWait: []string{core.DefaultQueue},
 	}
 	x := &Judge{Now: now, Overrides: []core.Override{{Group: "g", Hold: true}, {Queue: core.DefaultQueue, Rate: rate}}}
-	w := &Waiting{Job: task, Run: &task.Pending[1], BehindTask: true, Group: core.GroupStatus{Starts: 1, Places: []core.GroupPlace{{Job: "work~0"}}}}
+	w := &Waiting{Job: task, Run: &task.Pending[1], BehindTask: true, Group: core.GroupStatus{Starts: 1, Places: []admintype.GroupPlace{{Job: "work~0"}}}}
 	w.Run.Queue = core.DefaultQueue
 
 	for _, step := range []struct {

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A problem ends only on evidence that its cause is gone. Most problems follow from stored facts, so not
 // finding them is that evidence. The evidence of the kinds in open_evidence.go can also disappear because
-// a pod restarts or a member does not respond. The notifier stores those as [core.OpenProblem], and this
+// a pod restarts or a member does not respond. The notifier stores those as [admin.OpenProblem], and this
 // file reports them until they have ended.
 
 const (
@@ -26,7 +26,7 @@ const (
 	maxOpenText = 400 // bytes of a stored cause or remedy
 )
 
-func currentOpenProblems(survey *core.Survey) []core.OpenProblem {
+func currentOpenProblems(survey *admin.Survey) []admin.OpenProblem {
 	if survey.Now.Sub(survey.OpenProblemsChecked) > openProblemsLifetime {
 		return nil
 	}
@@ -35,9 +35,9 @@ func currentOpenProblems(survey *core.Survey) []core.OpenProblem {
 
 // NextOpenProblems returns the list that replaces c.Open, given the problems that were found. If there are
 // too many, the older ones stay.
-func (c *Cluster) NextOpenProblems(found []Problem) (next []core.OpenProblem) {
+func (c *Cluster) NextOpenProblems(found []Problem) (next []admin.OpenProblem) {
 	index := func(kind, subject string) int {
-		return slices.IndexFunc(next, func(o core.OpenProblem) bool { return o.Kind == kind && o.Subject == subject })
+		return slices.IndexFunc(next, func(o admin.OpenProblem) bool { return o.Kind == kind && o.Subject == subject })
 	}
 	for _, o := range c.Open {
 		if c.hasEnded(&o) {
@@ -59,20 +59,20 @@ func (c *Cluster) NextOpenProblems(found []Problem) (next []core.OpenProblem) {
 			first := next[known].Count // a growing backlog must return to this size
 			next[known] = c.openProblemOf(p)
 			next[known].Count = first
-		} else if len(next) < core.MaxOpenProblems {
+		} else if len(next) < admin.MaxOpenProblems {
 			next = append(next, c.openProblemOf(p))
 		}
 	}
-	slices.SortFunc(next, func(a, b core.OpenProblem) int {
+	slices.SortFunc(next, func(a, b admin.OpenProblem) int {
 		return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Kind, b.Kind))
 	})
 	return next
 }
 
-func (c *Cluster) openProblemOf(p *Problem) core.OpenProblem {
-	o := core.OpenProblem{
+func (c *Cluster) openProblemOf(p *Problem) admin.OpenProblem {
+	o := admin.OpenProblem{
 		Kind: string(p.Kind), Subject: p.Subject, Severe: p.IsSevere(), Since: p.Since, Seen: c.Now, Count: p.Count,
-		Cause: cliptext.To(p.Cause, maxOpenText), Remedy: cliptext.To(p.Remedy.String(), maxOpenText),
+		Cause: textutil.Clip(p.Cause, maxOpenText), Remedy: textutil.Clip(p.Remedy.String(), maxOpenText),
 	}
 	if p.Task != nil {
 		o.Task, o.Queue, o.Handler = p.Task.ID, queueOf(&p.Task.Job), p.Task.Handler
@@ -105,7 +105,7 @@ func (c *Cluster) withOpenProblems(found []Problem, areas ...Area) []Problem {
 
 // unconfirmed describes an open problem that has not ended. It returns nil while there is nothing to act
 // on, such as for a pod that is absent, for tasks on hold, or for a backlog that has stopped growing.
-func (c *Cluster) unconfirmed(o *core.OpenProblem) *Problem {
+func (c *Cluster) unconfirmed(o *admin.OpenProblem) *Problem {
 	p := &Problem{
 		Kind: Kind(o.Kind), Subject: o.Subject, Severity: severeIf(o.Severe), Since: o.Since, Remedy: Advise(o.Remedy), Unconfirmed: true,
 		Cause: o.Cause + "; this was last confirmed at " + explain.UTC(o.Seen.Truncate(time.Second)) + ", and nothing shows that it has ended",
@@ -124,7 +124,7 @@ func (c *Cluster) unconfirmed(o *core.OpenProblem) *Problem {
 	return p
 }
 
-func (c *Cluster) withOpenTasks(p *Problem, o *core.OpenProblem) *Problem {
+func (c *Cluster) withOpenTasks(p *Problem, o *admin.OpenProblem) *Problem {
 	p.Task, p.Count, p.AtLeast = c.tasks[o.Task], o.Count, o.Count > 0
 	if b := c.backlogOf(o); b != nil && o.Subject != o.Task && p.Kind != TasksFailing {
 		p.Task, p.Count, p.AtLeast = b.Oldest, b.Count, b.AtLeast

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -17,7 +18,7 @@ func TestOverridesAreReported(t *testing.T) {
 		{Queue: "web", Rate: rate}:  nil,
 	} {
 		var got []health.Kind
-		for _, p := range health.NewCluster(&core.Survey{Now: now, Pods: pods, Overrides: []core.Override{override}}).Problems() {
+		for _, p := range health.NewCluster(&admin.Survey{Now: now, Pods: pods, Overrides: []core.Override{override}}).Problems() {
 			got = append(got, p.Kind)
 		}
 		if !slices.Equal(got, want) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // Silence is how long a pod may go without a heartbeat before it is reported as silent. Pods send a
@@ -98,7 +99,7 @@ func (c *Cluster) drainingPod(pod *core.Pod) Problem {
 }
 
 func (c *Cluster) cordonReason(pod *core.Pod) string {
-	for _, cordon := range cmp.Or(c.Survey.Maintenance, &core.Maintenance{}).Cordons {
+	for _, cordon := range cmp.Or(c.Survey.Maintenance, &admin.Maintenance{}).Cordons {
 		if cordon.Pod == pod.Name && cordon.Reason != "" {
 			return " (" + cordon.Reason + ")"
 		}

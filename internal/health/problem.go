@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // A Severity tells whether a [Problem] needs action now.
@@ -55,8 +56,8 @@ type Problem struct {
 	// Unconfirmed is true if the problem was found earlier, and there is now no evidence either way.
 	Unconfirmed bool
 
-	attempts *core.Activity // the attempts that fail on Pod
-	reporter *core.Pod      // a pod that has a problem in AreaCluster
+	attempts *admin.Activity // the attempts that fail on Pod
+	reporter *core.Pod       // a pod that has a problem in AreaCluster
 }
 
 // IsSevere reports whether the severity is [Severe].

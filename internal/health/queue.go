@@ -1,6 +1,9 @@
 package health
 
-import "github.com/belfry-io/belfry/core"
+import (
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
+)
 
 // A QueueReport is a queue's status with the conclusions that the API and "belfry queues" show.
 type QueueReport struct {
@@ -54,7 +57,7 @@ func queueProblems(q *core.QueueStatus) []QueueProblem {
 }
 
 // unservedIn returns no tasks during a hold, in which the pods may be down on purpose.
-func unservedIn(q *core.QueueStatus) []core.UnservedTasks {
+func unservedIn(q *core.QueueStatus) []admintype.UnservedTasks {
 	if q.Held {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // TestRunProblems checks stuck, slow and failing jobs.
@@ -54,11 +55,11 @@ func TestRunProblems(t *testing.T) {
 }
 
 // streakOf returns the streak of a job whose whole history is recent, newest first.
-func streakOf(recent []core.Outcome) *core.FailureStreak {
-	var streak *core.FailureStreak
+func streakOf(recent []core.Outcome) *jobtype.FailureStreak {
+	var streak *jobtype.FailureStreak
 	for i := 0; i < len(recent) && recent[i].Kind != core.Succeeded; i++ {
 		if recent[i].Kind == core.Failed {
-			streak = cmp.Or(streak, new(core.FailureStreak))
+			streak = cmp.Or(streak, new(jobtype.FailureStreak))
 			streak.Times++
 			streak.Since = recent[i].Fire
 		}
@@ -70,7 +71,7 @@ func TestFailingDoesNotDependOnTheHistory(t *testing.T) {
 	t.Parallel()
 	for _, recent := range [][]core.Outcome{nil, {{Kind: core.Failed}}, {{Kind: core.SkippedOverlap}}} {
 		for times, want := range map[int]bool{severeStreak - 1: false, severeStreak: true} {
-			job := core.JobStatus{Recent: recent, Counts: core.Counts{Succeeded: 1}, FailureStreak: &core.FailureStreak{Times: times}}
+			job := core.JobStatus{Recent: recent, Counts: core.Counts{Succeeded: 1}, FailureStreak: &jobtype.FailureStreak{Times: times}}
 			if new(Judge).ratedFailure(&job).IsSevere() != want {
 				t.Errorf("%d failures with the history %v: want severe to be %v", times, recent, want)
 			}
@@ -153,7 +154,7 @@ func TestFailedJoinCanWaitOnlyIfAllUpstreamJobsRunSoon(t *testing.T) {
 		x := &Judge{Now: now, Jobs: []core.JobStatus{
 			{ID: "a", Schedule: core.AfterCompletion(time.Minute), OnSuccess: report, Pending: []core.RunStatus{{}}},
 			{ID: "b", OnSuccess: report, Next: now.Add(slowest)},
-			{ID: "report", Join: &core.JoinStatus{Missing: []string{"a", "b"}}},
+			{ID: "report", Join: &jobtype.JoinStatus{Missing: []string{"a", "b"}}},
 		}}
 		if got := x.canWait(&x.Jobs[2]); got != want {
 			t.Errorf("b fires in %v: canWait is %v", slowest, got)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // StoreCheckInterval is how often a long-running caller should use [ReadStore], which makes several
@@ -25,7 +26,7 @@ type StoreReport struct {
 // A StoreSource has the methods of [core.Scheduler] that a [StoreReport] needs.
 type StoreSource interface {
 	Store() core.Store
-	Upgrade(ctx context.Context) (core.Upgrade, error)
+	Upgrade(ctx context.Context) (admin.Upgrade, error)
 }
 
 // A Check has the signature of [core.Checker.Check].

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -30,7 +30,7 @@ func TasksName(j *core.JobStatus) string {
 
 // HandlerOfTask returns the handler that the ID of an enqueued task names, or "" for any other ID.
 func HandlerOfTask(id string) string {
-	handler, _, isTask := strings.Cut(id, jobsyntax.TaskMark)
+	handler, _, isTask := strings.Cut(id, jobfield.TaskMark)
 	if !isTask || strings.Contains(id, RunOfInfix) {
 		return ""
 	}

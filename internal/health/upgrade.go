@@ -4,10 +4,11 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // Upgrade describes what is left to do about the store's level, in at most one finding.
-func Upgrade(u core.Upgrade) []core.Finding {
+func Upgrade(u admin.Upgrade) []core.Finding {
 	f := core.Finding{Setting: string(Upgrading)}
 	older := strings.Join(u.OlderPods, ", ")
 	switch {

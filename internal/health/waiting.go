@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -14,7 +16,7 @@ type Waiting struct {
 	Run *core.RunStatus // an element of Job.Pending; nil for a fire time that no pod has claimed
 
 	Group      core.GroupStatus // the job's concurrency group
-	BehindTask bool             // [core.Scheduler.TaskInFront] has found a task
+	BehindTask bool             // [admin.Client.TaskInFront] has found a task
 }
 
 // GroupLimit returns the concurrency limit that is in effect for the job.
@@ -24,8 +26,8 @@ func (w *Waiting) GroupLimit() int {
 			return limit
 		}
 	}
-	var count core.GroupCount
-	count.Add(&w.Job.Job)
+	var count admintype.GroupCount
+	admin.AddToGroup(&count, &w.Job.Job)
 	return count.Limit
 }
 

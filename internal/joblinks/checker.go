@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
 // linksOf copies the parts of a definition that the checks use, which saves the memory of the
 // payload. source may be nil.
-func linksOf(job *core.Job, source *core.Source) *core.JobStatus {
+func linksOf(job *core.Job, source *jobtype.Source) *core.JobStatus {
 	links := core.Job{
 		ID:             job.ID,
 		Schedule:       job.Schedule.For(job.ID),
@@ -76,9 +77,9 @@ func (c *Checker) AddDownstream(upstream, id string) { c.downstream[id] = upstre
 // Assume makes the check use job instead of the stored definition. file is the name of the job file
 // that defines the job, or "".
 func (c *Checker) Assume(job *core.Job, file string) {
-	var source *core.Source
+	var source *jobtype.Source
 	if file != "" {
-		source = &core.Source{Name: file}
+		source = &jobtype.Source{Name: file}
 	}
 	c.jobs[job.ID] = linksOf(job, source)
 }

@@ -4,7 +4,7 @@
 // require the same role for the same work. The Scheduler checks the scope.
 package operation
 
-import "github.com/belfry-io/belfry/core"
+import "github.com/belfry-io/belfry/core/admintype"
 
 // An Operation is a kind of request, independent of its protocol. Its number is never stored or sent.
 type Operation int
@@ -59,51 +59,51 @@ const (
 // A rule describes an operation. The role and the effect are separate, so that a change of the role
 // does not change how a request is limited, checked or logged.
 type rule struct {
-	role   core.Role
+	role   admintype.Role
 	effect effect
 	name   string // identifies an operation that writes in the result of Permitted; must not change
 	reach  reach
 }
 
 var rules = map[Operation]rule{ //nolint:gochecknoglobals // a constant table that is read for every request
-	ReadJobs:      {role: core.RoleViewer, effect: reading},
-	ReadRuns:      {role: core.RoleViewer, effect: reading},
-	ReadTasks:     {role: core.RoleViewer, effect: reading},
-	ReadCalendars: {role: core.RoleViewer, effect: reading},
-	ReadUser:      {role: core.RoleViewer, effect: reading},
-	ReadCluster:   {role: core.RoleViewer, effect: reading},
-	ReadStore:     {role: core.RoleViewer, effect: reading},
-	ReadAudit:     {role: core.RoleViewer, effect: reading},
-	ReadArchive:   {role: core.RoleViewer, effect: reading},
-	ReadOpenAPI:   {role: core.RoleViewer, effect: reading},
-	PreviewJobs:   {role: core.RoleViewer, effect: previewing},
+	ReadJobs:      {role: admintype.RoleViewer, effect: reading},
+	ReadRuns:      {role: admintype.RoleViewer, effect: reading},
+	ReadTasks:     {role: admintype.RoleViewer, effect: reading},
+	ReadCalendars: {role: admintype.RoleViewer, effect: reading},
+	ReadUser:      {role: admintype.RoleViewer, effect: reading},
+	ReadCluster:   {role: admintype.RoleViewer, effect: reading},
+	ReadStore:     {role: admintype.RoleViewer, effect: reading},
+	ReadAudit:     {role: admintype.RoleViewer, effect: reading},
+	ReadArchive:   {role: admintype.RoleViewer, effect: reading},
+	ReadOpenAPI:   {role: admintype.RoleViewer, effect: reading},
+	PreviewJobs:   {role: admintype.RoleViewer, effect: previewing},
 
-	PauseJob:      {role: core.RoleOperator, effect: controlling, name: "pause_job"},
-	SkipFireTimes: {role: core.RoleOperator, effect: controlling, name: "skip_fire_times"},
-	RunJob:        {role: core.RoleOperator, effect: controlling, name: "run_job"},
-	CancelRun:     {role: core.RoleOperator, effect: controlling, name: "cancel_run"},
-	Backfill:      {role: core.RoleOperator, effect: controlling, name: "backfill"},
-	ControlTask:   {role: core.RoleOperator, effect: controlling, name: "control_task"},
-	OverrideGroup: {role: core.RoleOperator, effect: controlling, name: "override_group", reach: byName},
+	PauseJob:      {role: admintype.RoleOperator, effect: controlling, name: "pause_job"},
+	SkipFireTimes: {role: admintype.RoleOperator, effect: controlling, name: "skip_fire_times"},
+	RunJob:        {role: admintype.RoleOperator, effect: controlling, name: "run_job"},
+	CancelRun:     {role: admintype.RoleOperator, effect: controlling, name: "cancel_run"},
+	Backfill:      {role: admintype.RoleOperator, effect: controlling, name: "backfill"},
+	ControlTask:   {role: admintype.RoleOperator, effect: controlling, name: "control_task"},
+	OverrideGroup: {role: admintype.RoleOperator, effect: controlling, name: "override_group", reach: byName},
 
-	EditJobs:       {role: core.RoleEditor, effect: editing, name: "edit_jobs"},
-	DeleteJobs:     {role: core.RoleEditor, effect: editing, name: "delete_jobs"},
-	RunWithPayload: {role: core.RoleEditor, effect: editing, name: "run_with_payload"},
-	EnqueueTask:    {role: core.RoleEditor, effect: editing, name: "enqueue_task"},
-	EditCalendars:  {role: core.RoleEditor, effect: editing, name: "edit_calendars", reach: byName},
+	EditJobs:       {role: admintype.RoleEditor, effect: editing, name: "edit_jobs"},
+	DeleteJobs:     {role: admintype.RoleEditor, effect: editing, name: "delete_jobs"},
+	RunWithPayload: {role: admintype.RoleEditor, effect: editing, name: "run_with_payload"},
+	EnqueueTask:    {role: admintype.RoleEditor, effect: editing, name: "enqueue_task"},
+	EditCalendars:  {role: admintype.RoleEditor, effect: editing, name: "edit_calendars", reach: byName},
 
-	ManageTokens:  {role: core.RoleAdmin, effect: controlling, name: "manage_tokens", reach: wholeCluster},
-	HoldStarts:    {role: core.RoleAdmin, effect: controlling, name: "hold_starts", reach: wholeQueue},
-	OverrideQueue: {role: core.RoleAdmin, effect: controlling, name: "override_queue", reach: wholeQueue},
-	CordonPod:     {role: core.RoleAdmin, effect: controlling, name: "cordon_pod", reach: wholeCluster},
+	ManageTokens:  {role: admintype.RoleAdmin, effect: controlling, name: "manage_tokens", reach: wholeCluster},
+	HoldStarts:    {role: admintype.RoleAdmin, effect: controlling, name: "hold_starts", reach: wholeQueue},
+	OverrideQueue: {role: admintype.RoleAdmin, effect: controlling, name: "override_queue", reach: wholeQueue},
+	CordonPod:     {role: admintype.RoleAdmin, effect: controlling, name: "cordon_pod", reach: wholeCluster},
 
-	ForgetArchive: {role: core.RoleAdmin, effect: controlling, name: "forget_archive", reach: wholeCluster},
-	UpgradeStore:  {role: core.RoleAdmin, effect: controlling, name: "upgrade_store", reach: wholeCluster},
+	ForgetArchive: {role: admintype.RoleAdmin, effect: controlling, name: "forget_archive", reach: wholeCluster},
+	UpgradeStore:  {role: admintype.RoleAdmin, effect: controlling, name: "upgrade_store", reach: wholeCluster},
 }
 
 // Role returns the lowest role that may perform the operation. For an unknown operation it returns
 // the zero role, which the caller must deny to everyone.
-func (o Operation) Role() core.Role { return rules[o].role }
+func (o Operation) Role() admintype.Role { return rules[o].role }
 
 // Writes reports whether the operation can change the store.
 func (o Operation) Writes() bool {

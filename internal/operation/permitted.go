@@ -1,6 +1,9 @@
 package operation
 
-import "github.com/belfry-io/belfry/core"
+import (
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
+)
 
 // A reach says which kinds of scope the Scheduler accepts for an operation. It accepts a grant
 // without a scope for every operation.
@@ -14,7 +17,7 @@ const (
 )
 
 // A Scope limits an operation to the objects that match each list that is not empty. See
-// [core.Grant].
+// [admintype.Grant].
 type Scope struct {
 	Prefixes []string `json:"prefixes,omitempty"`
 	Queues   []string `json:"queues,omitempty"`
@@ -22,7 +25,7 @@ type Scope struct {
 }
 
 // scopeOf returns the part of a grant's scope that applies, and reports whether the grant is usable.
-func (r reach) scopeOf(g *core.Grant) (Scope, bool) {
+func (r reach) scopeOf(g *admintype.Grant) (Scope, bool) {
 	unlimited := len(g.Prefixes)+len(g.Queues)+len(g.Handlers) == 0
 	switch r {
 	case byJob:
@@ -40,7 +43,7 @@ func (r reach) scopeOf(g *core.Grant) (Scope, bool) {
 // Permitted maps the name of each operation that writes to the scopes in which access allows it. The
 // list is empty if access never allows the operation. The result lets a client hide what the server
 // would refuse, and enforces nothing.
-func Permitted(access core.Access) map[string][]Scope {
+func Permitted(access admin.Access) map[string][]Scope {
 	all := map[string][]Scope{}
 	for o, r := range rules {
 		if !o.Writes() {

@@ -41,8 +41,7 @@ func rules() []rule {
 		remote    = "backend/internal/remote"
 		storeurl  = "backend/internal/storeurl"
 		table     = "backend/internal/table"
-		backlog   = "internal/base/backloghint"
-		cliptext  = "internal/base/cliptext"
+		textutil  = "internal/base/textutil"
 		ctxtime   = "internal/base/ctxtime"
 		collector = "internal/collector"
 		watch     = "internal/clusterwatch"
@@ -55,67 +54,48 @@ func rules() []rule {
 		why       = "internal/why"
 		httponce  = "internal/base/httponce"
 		jobfield  = "internal/base/jobfield"
-		jobsyntax = "internal/base/jobsyntax"
 		jsontag   = "internal/base/jsontag"
 		lazymap   = "internal/base/lazymap"
 		membudget = "internal/base/membudget"
-		notifykey = "internal/base/notifykey"
 		operation = "internal/operation"
-		causal    = "internal/base/causalread"
-		readonly  = "internal/base/readonly"
 		secretref = "internal/base/secretref"
 		shutdown  = "internal/base/shutdown"
-		verified  = "internal/base/lastverified"
 		termtext  = "internal/termtext"
 		textfile  = "internal/base/textfile"
 		timetext  = "internal/base/timetext"
-		topic     = "internal/base/topic"
-		traceKeys = "internal/base/tracelabel"
-		watchgap  = "internal/base/watchgap"
 	)
 	return []rule{
 		// The engine and the parsers that it needs.
 		{
-			dir: "core", own: []string{cliptext, ctxtime, backlog, causal, "core/internal/cron", epochid, "internal/base/fastjson", "internal/base/holdscope", jobfield, "internal/base/jobsource", "internal/base/lanewait", lazymap, verified, notifykey, "internal/base/prunetext", readonly, "internal/base/requestkey", secretref, shutdown, timetext, topic, watchgap, jobsyntax},
+			dir: "core", own: []string{textutil, ctxtime, "core/internal/cron", epochid, "internal/base/fastjson", jobfield, "internal/base/jobsource", lazymap, "internal/base/requestkey", secretref, shutdown, timetext},
 			tests: []string{"github.com/cockroachdb/datadriven", "core/internal/clustertest"},
 		},
-		{dir: backlog},
 		{dir: "core/internal/cron", own: []string{timetext}},
 		{dir: "internal/base/fastjson"},
-		{dir: "internal/base/holdscope"},
 		{dir: "internal/base/jobsource"},
-		{dir: "internal/base/lanewait"},
 		{dir: lazymap},
 		{dir: jobfield, own: []string{jsontag}},
 		{dir: jsontag},
-		{dir: jobsyntax},
-		{dir: notifykey},
-		{dir: "internal/base/prunetext"},
-		{dir: causal},
 		{dir: epochid},
-		{dir: readonly},
 		{dir: "internal/base/requestkey"},
 		{dir: shutdown},
-		{dir: verified},
-		{dir: timetext, own: []string{cliptext}},
-		{dir: topic},
-		{dir: watchgap},
+		{dir: timetext, own: []string{textutil}},
 
 		// Backends.
 		{dir: "backend", own: []string{"core", storeurl}},
 		{dir: "backend/all", own: []string{"backend", "backend/etcd", "backend/memory", "backend/raft", "backend/redis"}},
 		{dir: pack},
-		{dir: table, own: []string{"core", pack, topic, watchgap}},
+		{dir: table, own: []string{"core", pack}},
 		{dir: remote, own: []string{"core", table}},
 		{dir: storeurl, own: []string{"core", textfile}},
-		{dir: "backend/memory", own: []string{"core", table}, tests: []string{watchgap}},
-		{dir: "backend/redis", own: []string{ctxtime, "core", "backend", epochid, expiry, readonly, remote, storeurl, table, textfile, topic, watchgap}, external: []string{goRedis}},
+		{dir: "backend/memory", own: []string{"core", table}},
+		{dir: "backend/redis", own: []string{ctxtime, "core", "backend", epochid, expiry, remote, storeurl, table, textfile}, external: []string{goRedis}},
 		{
-			dir: "backend/etcd", own: []string{ctxtime, "core", "backend", causal, expiry, pack, readonly, remote, storeurl, table, textfile, topic, watchgap},
+			dir: "backend/etcd", own: []string{ctxtime, "core", "backend", expiry, pack, remote, storeurl, table, textfile},
 			external: []string{etcd, zap, "google.golang.org/grpc"},
 		},
 		{
-			dir: "backend/raft", own: []string{ctxtime, "core", "backend", "internal/base/bytesize", "internal/localuser", expiry, fsync, membudget, pack, remote, storeurl, table, textfile, topic, watchgap},
+			dir: "backend/raft", own: []string{ctxtime, "core", "backend", textutil, "internal/localuser", expiry, fsync, membudget, pack, remote, storeurl, table, textfile},
 			external: []string{
 				"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog",
 				"go.etcd.io/bbolt", "github.com/klauspost/compress",
@@ -123,54 +103,51 @@ func rules() []rule {
 			},
 			tests: []string{porcupine, "backend/raft/internal/testutil"},
 		},
-		{dir: "backend/internal/storetest", own: []string{"core", topic, watchgap}, harness: true},
+		{dir: "backend/internal/storetest", own: []string{"core"}, harness: true},
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.
-		{dir: "archive", own: []string{cliptext, ctxtime, "core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
+		{dir: "archive", own: []string{textutil, ctxtime, "core", explain, fsync, termtext}, external: []string{"github.com/klauspost/compress", "github.com/minio/minio-go/v7"}},
 		{dir: "evidence", own: []string{"core", "internal/base/percentile", textfile}},
-		{dir: "jobfile", own: []string{cliptext, "core", "internal/base/fastjson", jobfield, jsontag, textfile, "internal/base/spelling", timetext}, external: []string{yaml}},
+		{dir: "jobfile", own: []string{textutil, "core", "internal/base/fastjson", jobfield, jsontag, textfile, timetext}, external: []string{yaml}},
 		{dir: "internal/strictjson", own: []string{"core"}},
 		{dir: operation, own: []string{"core"}},
 		{dir: "internal/rpc", own: []string{"archive", "core", "internal/base/fastjson", explain, health, httponce, why, operation}},
 		{
-			dir: "web", own: []string{ctxtime, "archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", "internal/base/requestkey", "metrics", collector, verified, watch, jobsyntax},
+			dir: "web", own: []string{ctxtime, "archive", "core", "internal/rpc", "internal/daysoff", "internal/joblinks", "internal/base/fastjson", explain, health, why, operation, termtext, "jobfile", jobfield, jsontag, "internal/strictjson", "internal/base/requestkey", "metrics", collector, watch},
 			external: []string{promlib, otel}, tests: []string{"transfer", "belfrytest"},
 		},
 		{dir: "metrics", own: []string{"core", collector, health, watch}, external: []string{promlib}},
-		{dir: collector, own: []string{"core", health, watch, jobsyntax}, external: []string{promlib}},
+		{dir: collector, own: []string{"core", health, watch, jobfield}, external: []string{promlib}},
 		{dir: watch, own: []string{"core", health}},
 		{
-			dir: "notify", own: []string{ctxtime, "core", cliptext, explain, health, httponce, lazymap, notifykey, secretref, textfile, traceKeys, jobsyntax}, external: []string{yaml, "github.com/wneessen/go-mail"},
+			dir: "notify", own: []string{ctxtime, "core", textutil, explain, health, httponce, lazymap, secretref, textfile, jobfield}, external: []string{yaml, "github.com/wneessen/go-mail"},
 			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}, tests: []string{"internal/base/requestkey"}},
-		{dir: "tracing", own: []string{"core", cliptext, traceKeys, jobsyntax}, external: []string{otel}, tests: []string{"belfrytest", "metrics", "web"}},
-		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", "internal/strictjson", jobsyntax, secretref, termtext, textfile}, external: []string{otel, "golang.org/x/sys"}, tests: []string{"belfrytest"}},
+		{dir: "tracing", own: []string{"core", textutil, jobfield}, external: []string{otel}, tests: []string{"belfrytest", "metrics", "web"}},
+		{dir: "cli/handlers", own: []string{"core", httponce, jsontag, "evidence", "internal/strictjson", jobfield, secretref, termtext, textfile}, external: []string{otel, "golang.org/x/sys"}, tests: []string{"belfrytest"}},
 		{
-			dir: "cli/internal/importer", own: []string{cliptext, "core", "cli/handlers", explain, textfile, timetext, "jobfile"},
+			dir: "cli/internal/importer", own: []string{textutil, "core", "cli/handlers", explain, textfile, timetext, "jobfile"},
 			external: []string{yaml}, tests: []string{robfig},
 		},
 		{
-			dir: "internal/daysoff", own: []string{cliptext, "core", textfile, timetext},
+			dir: "internal/daysoff", own: []string{textutil, "core", textfile, timetext},
 			external: []string{"github.com/arran4/golang-ical", "github.com/teambition/rrule-go"},
 		},
 		{dir: "internal/joblinks", own: []string{"core", health, timetext}},
 		{dir: why, own: []string{"archive", "core", explain, health, termtext, timetext}},
-		{dir: health, own: []string{"core", cliptext, expiry, explain, timetext, jobsyntax}},
-		{dir: explain, own: []string{cliptext, "core", termtext, timetext}, external: []string{runewidth}},
+		{dir: health, own: []string{"core", textutil, expiry, explain, timetext, jobfield}},
+		{dir: explain, own: []string{textutil, "core", termtext, timetext}, external: []string{runewidth}},
 		{dir: textfile, external: []string{"golang.org/x/text"}},
 		{dir: expiry, own: []string{"core"}},
 		{dir: "internal/localuser"},
 		{dir: fsync},
 		{dir: httponce},
-		{dir: "internal/base/bytesize"},
 		{dir: membudget, external: []string{"github.com/KimMachineGun/automemlimit"}},
-		{dir: cliptext},
+		{dir: textutil},
 		{dir: ctxtime},
 		{dir: termtext},
-		{dir: traceKeys},
-		{dir: "internal/base/spelling"},
 		{dir: secretref},
 		{dir: "internal/base/localport"},
 		{dir: "internal/base/percentile"},
@@ -183,7 +160,7 @@ func rules() []rule {
 			dir: "cli", own: []string{anything}, external: []string{"github.com/urfave/cli/v2", yaml, "golang.org/x/term", runewidth, otel},
 			tests: []string{"github.com/rogpeppe/go-internal", "google.golang.org/grpc", otlp, protobuf},
 		},
-		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", backlog, "cli", membudget}},
+		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", "cli", membudget}},
 		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap}},
 		{dir: "bench/figure", own: []string{"core"}},
 		{dir: "internal/benchreport", own: []string{"bench/figure"}},
@@ -193,7 +170,7 @@ func rules() []rule {
 		// Test support.
 		{dir: "core/internal/clustertest", own: []string{ctxtime, "core", "backend/memory"}, harness: true},
 		{dir: "internal/repocheck"},
-		{dir: "belfrytest", own: []string{ctxtime, "core", "backend/memory", explain, "internal/base/lanewait"}, harness: true},
+		{dir: "belfrytest", own: []string{ctxtime, "core", "backend/memory", explain}, harness: true},
 		{dir: "backend/backendtest", own: []string{ctxtime, "core"}, external: []string{porcupine}, harness: true},
 		{dir: "cli/internal/clitest", own: []string{"core", "backend/memory"}, harness: true},
 		{dir: "internal/testutil/proctest", own: []string{"internal/base/localport", "internal/localserver", "internal/tcpproxy", "internal/testutil/syncbuf"}, external: []string{goRedis, "golang.org/x/sys"}, harness: true},
@@ -218,7 +195,7 @@ func rules() []rule {
 
 // anyTestMayImport lists the packages and modules that are open to every test file.
 func anyTestMayImport() []string {
-	return []string{"core", "backend", "backend/all", "backend/backendtest", "backend/internal/storetest", "backend/memory", "internal/base/percentile", "go.uber.org/goleak"}
+	return []string{"core", "core/admin", "core/admintype", "core/jobtype", "core/storetype", "backend", "backend/all", "backend/backendtest", "backend/internal/storetest", "backend/memory", "internal/base/percentile", "go.uber.org/goleak"}
 }
 
 // replacedPackages lists standard packages that only tests and examples may import. Other code uses
@@ -253,6 +230,9 @@ func (r rule) allows(s source, p string) bool {
 	case s.test && (slices.Contains(anyTestMayImport(), own) || under(own, r.tests...)):
 		return true
 	case local:
+		if target.dir == "core" && !under(own, "core/internal") {
+			own = "core" // stands for all of its public packages
+		}
 		return target.dir == r.dir || slices.Contains(r.own, own) || slices.Contains(r.own, anything)
 	}
 	return under(p, r.external...)
@@ -391,12 +371,13 @@ func TestBaseIsBelowTheEngine(t *testing.T) {
 func coreLayers() []string {
 	return []string{
 		"errs", "storetype", "simswitch", "clock", "format", "keyspace", "validate", // basics
-		"cron", "schedule", "jobdef", "meta", "lane", "step", "semaphore", "assign", "dispatch", "plan", // decisions, without I/O
+		"cron", "schedule", "content", "jobtype", "admintype", // the data that users see
+		"jobdef", "meta", "lane", "step", "semaphore", "assign", "dispatch", "plan", // decisions, without I/O
 		"storeio", "records", "fleet", "duty", // store access
 		"admission", "slots", // decides from the heartbeats, without I/O
-		"taskindex", "migrate",
 		"eventloop", "report", "runnable", "failover", "finder", "feed", "liveoutput", "runner", "outbox", "pod", // a pod and its parts
-		"core", "clustertest",
+		"taskindex", "authz", "audit", "census", "request", "migrate", // the work of clients
+		"core", "admin", "clustertest",
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // ActorHeader carries the name for the audit log, URL-encoded. A server ignores it if the credentials have
@@ -103,7 +104,7 @@ func (c *Client) request(ctx context.Context, method string, args []any) (*http.
 		return nil, fmt.Errorf("%w: %w", core.ErrInvalid, err)
 	}
 	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set(ActorHeader, url.QueryEscape(core.ActorOf(ctx)))
+	req.Header.Set(ActorHeader, url.QueryEscape(admin.ActorOf(ctx)))
 	c.authorize(req)
 	return req, nil
 }

@@ -7,6 +7,9 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/why"
 )
@@ -34,18 +37,18 @@ type Forwarded interface { //nolint:interfacebloat // it lists the protocol
 	Pause(ctx context.Context, id, reason string, until time.Time) error
 	Resume(ctx context.Context, id string) error
 	Skip(ctx context.Context, id, reason string, until time.Time) (core.Outcome, error)
-	Unskip(ctx context.Context, id string) ([]core.Skip, error)
+	Unskip(ctx context.Context, id string) ([]jobtype.Skip, error)
 	RunWithParams(ctx context.Context, id string, values map[string]string) (core.Trigger, error)
 	RunNow(ctx context.Context, id string) (core.Trigger, error)
 	RunWith(ctx context.Context, id string, payload core.Payload) (core.Trigger, error)
 	Cancel(ctx context.Context, t core.Trigger, reason string) error
 	Backfill(ctx context.Context, id string, from, to time.Time) (int, error)
-	EndBackfills(ctx context.Context, id string) ([]core.Fill, error)
+	EndBackfills(ctx context.Context, id string) ([]jobtype.Fill, error)
 
 	// Outcomes and output.
 	Outcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error]
 	EffectiveOutcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error]
-	Output(ctx context.Context, run core.Run) (core.Output, error)
+	Output(ctx context.Context, run core.Run) (jobtype.Output, error)
 	ReadLog(ctx context.Context, t core.Trigger) (*explain.RunLog, error)
 	Explain(ctx context.Context, t core.Trigger) (*why.Explanation, error)
 
@@ -57,7 +60,7 @@ type Forwarded interface { //nolint:interfacebloat // it lists the protocol
 	FailedTasks(ctx context.Context) iter.Seq2[core.JobStatus, error]
 	CountFailedTasks(ctx context.Context, limit int) (int, error)
 	Queues(ctx context.Context) ([]core.QueueStatus, error)
-	Groups(ctx context.Context, q core.GroupQuery) (core.GroupRanking, error)
+	Groups(ctx context.Context, q admin.GroupQuery) (admin.GroupRanking, error)
 	TaskPage(ctx context.Context, q core.TaskQuery) (tasks []core.JobStatus, next string, err error)
 	ChangeTasks(ctx context.Context, change core.TaskChange) (core.TaskChanges, error)
 	WaitTask(ctx context.Context, id string) (core.Outcome, error)
@@ -69,29 +72,29 @@ type Forwarded interface { //nolint:interfacebloat // it lists the protocol
 
 	// The cluster and its store.
 	Now(ctx context.Context) (time.Time, error)
-	Migration(ctx context.Context) (*core.Migration, error)
+	Migration(ctx context.Context) (*admintype.Migration, error)
 	Pods(ctx context.Context) ([]core.Pod, error)
-	Survey(ctx context.Context, q core.SurveyQuery) (*core.Survey, error)
-	Locks(ctx context.Context) ([]core.LockInfo, error)
+	Survey(ctx context.Context, q admin.SurveyQuery) (*admin.Survey, error)
+	Locks(ctx context.Context) ([]admin.LockInfo, error)
 	Ping(ctx context.Context) (Pong, error)
 	StoreRollback(ctx context.Context) (string, error)
 	CheckStore(ctx context.Context) ([]core.Finding, error)
 
 	// The audit log.
-	Audit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error]
-	FullAudit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error]
+	Audit(ctx context.Context, q admintype.AuditQuery) iter.Seq2[admintype.AuditEntry, error]
+	FullAudit(ctx context.Context, q admintype.AuditQuery) iter.Seq2[admintype.AuditEntry, error]
 	Rollback(ctx context.Context, id, entry string) (core.Job, error)
 
 	// Tokens.
-	CreateToken(ctx context.Context, t core.Token) (string, error)
+	CreateToken(ctx context.Context, t admintype.Token) (string, error)
 	RevokeToken(ctx context.Context, name string) error
-	Tokens(ctx context.Context) ([]core.Token, error)
+	Tokens(ctx context.Context) ([]admintype.Token, error)
 
 	// Upgrades and maintenance.
-	Upgrade(ctx context.Context) (core.Upgrade, error)
+	Upgrade(ctx context.Context) (admin.Upgrade, error)
 	FinishUpgrade(ctx context.Context) error
-	Maintenance(ctx context.Context) (core.Maintenance, error)
-	Hold(ctx context.Context, h core.Hold) error
+	Maintenance(ctx context.Context) (admin.Maintenance, error)
+	Hold(ctx context.Context, h admintype.Hold) error
 	EndHold(ctx context.Context, queue string) error
 	SetOverride(ctx context.Context, o core.Override) (ignoredBy []string, err error)
 	ClearOverride(ctx context.Context, filter core.OverrideFilter) error

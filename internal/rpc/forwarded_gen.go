@@ -9,6 +9,9 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/why"
 )
@@ -79,8 +82,8 @@ func (c *Client) Skip(ctx context.Context, id, reason string, until time.Time) (
 }
 
 // Unskip calls the server's method of the same name.
-func (c *Client) Unskip(ctx context.Context, id string) ([]core.Skip, error) {
-	return get[[]core.Skip](ctx, c, "Unskip", id)
+func (c *Client) Unskip(ctx context.Context, id string) ([]jobtype.Skip, error) {
+	return get[[]jobtype.Skip](ctx, c, "Unskip", id)
 }
 
 // RunWithParams calls the server's method of the same name.
@@ -109,8 +112,8 @@ func (c *Client) Backfill(ctx context.Context, id string, from, to time.Time) (i
 }
 
 // EndBackfills calls the server's method of the same name.
-func (c *Client) EndBackfills(ctx context.Context, id string) ([]core.Fill, error) {
-	return get[[]core.Fill](ctx, c, "EndBackfills", id)
+func (c *Client) EndBackfills(ctx context.Context, id string) ([]jobtype.Fill, error) {
+	return get[[]jobtype.Fill](ctx, c, "EndBackfills", id)
 }
 
 // Outcomes calls the server's method of the same name.
@@ -124,8 +127,8 @@ func (c *Client) EffectiveOutcomes(ctx context.Context, q core.OutcomeQuery) ite
 }
 
 // Output calls the server's method of the same name.
-func (c *Client) Output(ctx context.Context, run core.Run) (core.Output, error) {
-	return get[core.Output](ctx, c, "Output", run)
+func (c *Client) Output(ctx context.Context, run core.Run) (jobtype.Output, error) {
+	return get[jobtype.Output](ctx, c, "Output", run)
 }
 
 // ReadLog calls the server's method of the same name.
@@ -174,8 +177,8 @@ func (c *Client) Queues(ctx context.Context) ([]core.QueueStatus, error) {
 }
 
 // Groups calls the server's method of the same name.
-func (c *Client) Groups(ctx context.Context, q core.GroupQuery) (core.GroupRanking, error) {
-	return get[core.GroupRanking](ctx, c, "Groups", q)
+func (c *Client) Groups(ctx context.Context, q admin.GroupQuery) (admin.GroupRanking, error) {
+	return get[admin.GroupRanking](ctx, c, "Groups", q)
 }
 
 // TaskPage calls the server's method of the same name.
@@ -215,8 +218,8 @@ func (c *Client) Now(ctx context.Context) (time.Time, error) {
 }
 
 // Migration calls the server's method of the same name.
-func (c *Client) Migration(ctx context.Context) (*core.Migration, error) {
-	return get[*core.Migration](ctx, c, "Migration")
+func (c *Client) Migration(ctx context.Context) (*admintype.Migration, error) {
+	return get[*admintype.Migration](ctx, c, "Migration")
 }
 
 // Pods calls the server's method of the same name.
@@ -225,13 +228,13 @@ func (c *Client) Pods(ctx context.Context) ([]core.Pod, error) {
 }
 
 // Survey calls the server's method of the same name.
-func (c *Client) Survey(ctx context.Context, q core.SurveyQuery) (*core.Survey, error) {
-	return get[*core.Survey](ctx, c, "Survey", q)
+func (c *Client) Survey(ctx context.Context, q admin.SurveyQuery) (*admin.Survey, error) {
+	return get[*admin.Survey](ctx, c, "Survey", q)
 }
 
 // Locks calls the server's method of the same name.
-func (c *Client) Locks(ctx context.Context) ([]core.LockInfo, error) {
-	return get[[]core.LockInfo](ctx, c, "Locks")
+func (c *Client) Locks(ctx context.Context) ([]admin.LockInfo, error) {
+	return get[[]admin.LockInfo](ctx, c, "Locks")
 }
 
 // Ping calls the server's method of the same name.
@@ -250,13 +253,13 @@ func (c *Client) CheckStore(ctx context.Context) ([]core.Finding, error) {
 }
 
 // Audit calls the server's method of the same name.
-func (c *Client) Audit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
-	return stream[core.AuditEntry](ctx, c, "Audit", q)
+func (c *Client) Audit(ctx context.Context, q admintype.AuditQuery) iter.Seq2[admintype.AuditEntry, error] {
+	return stream[admintype.AuditEntry](ctx, c, "Audit", q)
 }
 
 // FullAudit calls the server's method of the same name.
-func (c *Client) FullAudit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
-	return stream[core.AuditEntry](ctx, c, "FullAudit", q)
+func (c *Client) FullAudit(ctx context.Context, q admintype.AuditQuery) iter.Seq2[admintype.AuditEntry, error] {
+	return stream[admintype.AuditEntry](ctx, c, "FullAudit", q)
 }
 
 // Rollback calls the server's method of the same name.
@@ -265,7 +268,7 @@ func (c *Client) Rollback(ctx context.Context, id, entry string) (core.Job, erro
 }
 
 // CreateToken calls the server's method of the same name.
-func (c *Client) CreateToken(ctx context.Context, t core.Token) (string, error) {
+func (c *Client) CreateToken(ctx context.Context, t admintype.Token) (string, error) {
 	return get[string](ctx, c, "CreateToken", t)
 }
 
@@ -275,13 +278,13 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 }
 
 // Tokens calls the server's method of the same name.
-func (c *Client) Tokens(ctx context.Context) ([]core.Token, error) {
-	return get[[]core.Token](ctx, c, "Tokens")
+func (c *Client) Tokens(ctx context.Context) ([]admintype.Token, error) {
+	return get[[]admintype.Token](ctx, c, "Tokens")
 }
 
 // Upgrade calls the server's method of the same name.
-func (c *Client) Upgrade(ctx context.Context) (core.Upgrade, error) {
-	return get[core.Upgrade](ctx, c, "Upgrade")
+func (c *Client) Upgrade(ctx context.Context) (admin.Upgrade, error) {
+	return get[admin.Upgrade](ctx, c, "Upgrade")
 }
 
 // FinishUpgrade calls the server's method of the same name.
@@ -290,12 +293,12 @@ func (c *Client) FinishUpgrade(ctx context.Context) error {
 }
 
 // Maintenance calls the server's method of the same name.
-func (c *Client) Maintenance(ctx context.Context) (core.Maintenance, error) {
-	return get[core.Maintenance](ctx, c, "Maintenance")
+func (c *Client) Maintenance(ctx context.Context) (admin.Maintenance, error) {
+	return get[admin.Maintenance](ctx, c, "Maintenance")
 }
 
 // Hold calls the server's method of the same name.
-func (c *Client) Hold(ctx context.Context, h core.Hold) error {
+func (c *Client) Hold(ctx context.Context, h admintype.Hold) error {
 	return c.call(ctx, "Hold", nil, h)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/why"
@@ -15,7 +16,7 @@ import (
 
 // Local adds to a Scheduler the other operations that commands need.
 type Local struct {
-	*core.Scheduler
+	*admin.Client
 
 	Backend core.Store // the Scheduler's store, with its optional interfaces
 	Archive Archive    // may be nil
@@ -64,7 +65,7 @@ func (l *Local) StoreRollback(ctx context.Context) (string, error) {
 // CheckStore returns the result of [core.Checker], if the store implements it, and any finding about
 // the store's level.
 func (l *Local) CheckStore(ctx context.Context) ([]core.Finding, error) {
-	return health.ReadFindings(ctx, l.Scheduler, health.CheckOf(l.Backend))
+	return health.ReadFindings(ctx, l.Client, health.CheckOf(l.Backend))
 }
 
 // Definition returns the job that Edit would pass to its function. A client edits a job by calling

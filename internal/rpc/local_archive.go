@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // Archive is the source of whole logs and old outcomes.
@@ -149,6 +150,6 @@ func (r reader) Outcomes(ctx context.Context, q archive.OutcomeQuery) iter.Seq2[
 
 // FullAudit is like Audit, but it also returns the entries that pods have moved to the archive. The
 // result is ordered newest first.
-func (l *Local) FullAudit(ctx context.Context, q core.AuditQuery) iter.Seq2[core.AuditEntry, error] {
+func (l *Local) FullAudit(ctx context.Context, q admintype.AuditQuery) iter.Seq2[admintype.AuditEntry, error] {
 	return archive.Audit(ctx, l.Scheduler, l.Archive, q)
 }

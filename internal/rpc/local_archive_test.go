@@ -10,6 +10,8 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A busyArchive has one outcome of the team "a/" before and after many outcomes of the team "b/".
@@ -40,9 +42,9 @@ func TestArchivedOutcomesOfAllJobsKeepTheScope(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	team := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Prefixes: []string{"a/"}}})
+	team := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleViewer, Prefixes: []string{"a/"}}})
 	for others, want := range map[int]string{MaxPassedOver - 1: "a/job <nil>; a/job <nil>", MaxPassedOver: "a/job <nil>;  the archive was read only back to"} {
-		local := &Local{Scheduler: s, Archive: busyArchive{others: others}}
+		local := &Local{Client: admin.New(s), Archive: busyArchive{others: others}}
 		var items []string
 		for o, err := range local.ArchiveOutcomes(team, archive.OutcomeQuery{AllJobs: true}) {
 			items = append(items, fmt.Sprint(o.Job, " ", err))

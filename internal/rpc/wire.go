@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // The API's own JSON omits fields, repairs invalid UTF-8 and rejects invalid jobs. The encoding in this
@@ -89,7 +90,7 @@ func encodeOpaque(v reflect.Value) (any, bool) {
 		s, _ := reflect.TypeAssert[core.Schedule](v)
 		data, _ := s.MarshalBinary() // strings always encode
 		return string(data), true
-	case reflect.TypeFor[core.Attempts](), reflect.TypeFor[core.ParamValues]():
+	case reflect.TypeFor[jobtype.Attempts](), reflect.TypeFor[core.ParamValues]():
 		m, _ := reflect.TypeAssert[json.Marshaler](v)
 		data, _ := m.MarshalJSON() // returns stored JSON
 		return string(data), true
@@ -198,7 +199,7 @@ func decodeText(in string, v reflect.Value) (err error) {
 		err = to.UnmarshalBinary([]byte(in))
 	case *core.ParamValues:
 		err = to.UnmarshalJSON([]byte(in))
-	case *core.Attempts:
+	case *jobtype.Attempts:
 		err = to.UnmarshalJSON([]byte(in))
 	default:
 		if v.Kind() != reflect.String {

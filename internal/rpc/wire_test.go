@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func roundTrip[T any](t *testing.T, in T) (out T) {
@@ -64,8 +65,8 @@ func TestSchedulesAndJoinsSurvive(t *testing.T) {
 		{Schedule: core.AfterCompletion(5 * time.Minute)},
 		{
 			Schedule: core.Manual(), Requires: []string{"a", "b"}, RequiresWithin: time.Hour,
-			Join: &core.JoinStatus{
-				Succeeded: []core.UpstreamSuccess{{Job: "a", Fire: at, Nominal: at, Received: at}},
+			Join: &jobtype.JoinStatus{
+				Succeeded: []jobtype.UpstreamSuccess{{Job: "a", Fire: at, Nominal: at, Received: at}},
 				Missing:   []string{"b"},
 			},
 		},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestWhyNamesTheFullJoinOfABackfill(t *testing.T) {
@@ -14,7 +15,7 @@ func TestWhyNamesTheFullJoinOfABackfill(t *testing.T) {
 	hour := func(n int) time.Time { return time.Date(2026, 3, 1, n, 0, 0, 0, time.UTC) }
 	job := core.JobStatus{
 		ID: "orders", Schedule: core.Every(time.Hour),
-		Fills: []core.Fill{
+		Fills: []jobtype.Fill{
 			{Next: hour(1), To: hour(3), Count: 2, FullJoin: "report", WaitsFor: "stock"},
 			{Next: hour(3), To: hour(4), Count: 1},
 		},

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -20,7 +22,7 @@ type Explanation struct {
 	Verdict string          `json:"verdict"`
 	Due     time.Time       `json:"due,omitzero"`
 	Nearest []time.Time     `json:"nearest,omitempty"` // nearest fire times, if Fire is not on the schedule
-	Order   []core.Turn     `json:"order,omitempty"`   // order in which pods may claim the trigger
+	Order   []admin.Turn    `json:"order,omitempty"`   // order in which pods may claim the trigger
 	Run     *core.RunStatus `json:"run,omitempty"`
 	Outcome *core.Outcome   `json:"outcome,omitempty"`
 	Chain   []Link          `json:"chain"`
@@ -293,7 +295,7 @@ func (f *Facts) explainPods(e *Explanation) {
 	}
 }
 
-func (f *Facts) turnText(t *core.Turn) string {
+func (f *Facts) turnText(t *admin.Turn) string {
 	text := t.Pod + f.id(" (%s)", t.Session)
 	switch {
 	case !t.Able:
@@ -315,7 +317,7 @@ func describeRun(r *core.RunStatus) string {
 }
 
 // inBackfill reports whether the requested fire time is in the remaining range of a backfill.
-func (f *Facts) inBackfill(fill core.Fill) bool {
+func (f *Facts) inBackfill(fill jobtype.Fill) bool {
 	return !f.fire.Before(fill.Next) && f.fire.Before(fill.To)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -29,7 +30,7 @@ type Facts struct {
 	due          time.Time
 	run          *core.RunStatus // the run, if it is live
 	outcome      *core.Outcome   // the outcome, if the run has ended
-	order        []core.Turn
+	order        []admin.Turn
 	backfill     string    // fire time and state of a backfill run that also covers this fire time
 	orderTime    time.Time // time for which order was computed
 	orderIsLater bool      // whether orderTime is later than the due time
@@ -50,7 +51,7 @@ type Source interface {
 	Now(ctx context.Context) (time.Time, error)
 	Inspect(ctx context.Context, id string) (core.JobStatus, error)
 	Outcomes(ctx context.Context, q core.OutcomeQuery) iter.Seq2[core.Outcome, error]
-	Order(ctx context.Context, job core.Job, due time.Time) ([]core.Turn, error)
+	Order(ctx context.Context, job core.Job, due time.Time) ([]admin.Turn, error)
 	Group(ctx context.Context, name string) (core.GroupStatus, error)
 	TaskInFront(ctx context.Context, id string) (string, error)
 }

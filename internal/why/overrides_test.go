@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/why"
 )
@@ -49,7 +50,7 @@ func TestWaitForAnOverrideIsNamedAndIsNoProblem(t *testing.T) {
 				}
 				time.Sleep(6 * time.Minute)
 
-				facts, err := why.Gather(t.Context(), s, core.Trigger{Job: "work~second"})
+				facts, err := why.Gather(t.Context(), admin.New(s), core.Trigger{Job: "work~second"})
 				must(facts, err)
 				if text := fmt.Sprint(facts.Explain()); !strings.Contains(text, want) || strings.Contains(text, "tasks-stalled") {
 					t.Errorf("explanation: %s", text)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -33,7 +34,7 @@ func (f *Facts) explainRun(e *Explanation) {
 
 // claimOrderNote describes a session's position in the claim order.
 func (f *Facts) claimOrderNote(session string) string {
-	i := slices.IndexFunc(f.order, func(t core.Turn) bool { return t.Session == session })
+	i := slices.IndexFunc(f.order, func(t admin.Turn) bool { return t.Session == session })
 	switch {
 	case f.orderIsLater: // the claim may have followed the order for the previous second
 		return ""

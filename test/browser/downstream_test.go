@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -24,7 +25,7 @@ func TestRelease_RunFormNamesDownstreamJobs(t *testing.T) {
 	}
 
 	v.do("open", desktop(), navigate(v.base))
-	v.signIn("support", core.Grant{Role: core.RoleOperator, Prefixes: []string{"a/"}})
+	v.signIn("support", admintype.Grant{Role: admintype.RoleOperator, Prefixes: []string{"a/"}})
 	v.do("open the form", navigate(v.base+"#/jobs/a~extract"), click(".head [data-do=run]"), see("which get their default values"))
 	v.shot("run-form-downstream")
 	const want = `a/alarm, if the run fails

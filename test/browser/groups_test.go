@@ -8,6 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
@@ -36,7 +37,7 @@ func TestRelease_ControlATenant(t *testing.T) {
 	v.do("release", click("[data-do=releaseGroup]"), wait(`!document.querySelector("[data-do=releaseGroup]")`), see("Limit 1"), clearToasts())
 	v.do("clear", click("[data-do=clearGroup]"), confirm, closed)
 	v.do("clear the rate", click("[data-do=clearQueueRate]"), confirm, closed, clearToasts())
-	if m, err := v.s.Maintenance(t.Context()); err != nil || len(m.Overrides) > 0 {
+	if m, err := admin.New(v.s).Maintenance(t.Context()); err != nil || len(m.Overrides) > 0 {
 		t.Errorf("the overrides are %+v: %v", m.Overrides, err)
 	}
 

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/backend/redis"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
@@ -39,7 +40,7 @@ func fleetStore(t *testing.T) core.Store {
 func (v *visitor) awaitCensus(jobs int) {
 	v.t.Helper()
 	counted := func() error {
-		s, err := v.s.Survey(v.t.Context(), core.SurveyQuery{CensusOnly: true})
+		s, err := admin.New(v.s).Survey(v.t.Context(), admin.SurveyQuery{CensusOnly: true})
 		if err == nil && (s.Census == nil || s.Census.Counted.IsZero()) {
 			return errors.New("the count has not ended")
 		}

@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/web"
 )
 
 func TestRelease_HoldFormKeepsStrictness(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
-	v.must(nil, v.s.Hold(t.Context(), core.Hold{Reason: "restored", Strict: true}))
+	v.must(nil, admin.New(v.s).Hold(t.Context(), admintype.Hold{Reason: "restored", Strict: true}))
 	const box = "dialog [name=strict]"
 	checked := func(want bool) step { return wait(fmt.Sprintf(`document.querySelector(%q).checked === %v`, box, want)) }
 	queue := func(name string) step { return typeIn("dialog [name=queue]", name) }

@@ -8,6 +8,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -27,15 +29,15 @@ func TestRelease_OperatorRunsAJobWithParameters(t *testing.T) {
 		Description: "Sends a customer's <b>bills</b> again.", Runbook: "https://wiki.example.com/invoices",
 		Params: []core.Param{
 			{Name: "customer", Help: "The number in the ticket, such as C-1042.", Pattern: "C-[0-9]+", Required: true},
-			{Name: "copies", Type: core.ParamInteger, Default: "1"},
-			{Name: "since", Type: core.ParamDate, Default: "2026-01-01"},
-			{Name: "format", Type: core.ParamChoice, Choices: []string{"pdf", "xml"}, Default: "xml"},
-			{Name: "dry_run", Type: core.ParamBoolean},
+			{Name: "copies", Type: jobtype.ParamInteger, Default: "1"},
+			{Name: "since", Type: jobtype.ParamDate, Default: "2026-01-01"},
+			{Name: "format", Type: jobtype.ParamChoice, Choices: []string{"pdf", "xml"}, Default: "xml"},
+			{Name: "dry_run", Type: jobtype.ParamBoolean},
 			{Name: "note"},
 		},
 	})
 	v.do("open", chromedp.EmulateViewport(390, 844), navigate(v.base))
-	v.signIn("support", core.Grant{Role: core.RoleOperator, Prefixes: []string{"invoices/"}})
+	v.signIn("support", admintype.Grant{Role: admintype.RoleOperator, Prefixes: []string{"invoices/"}})
 	v.do("find it by its description", typeIn("#search", "bills"), firstResult("invoices/resend"), chromedp.KeyEvent("\r"),
 		see("<b>bills</b> again. Runbook"), click(".head [data-do=run]"))
 	v.do("bad values", typeIn(paramInput("customer"), "1042"), typeIn(paramInput("copies"), "two"), click("dialog .main"),

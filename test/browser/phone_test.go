@@ -14,6 +14,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 	"github.com/belfry-io/belfry/web"
 )
@@ -99,9 +101,9 @@ func visitLongNames(t *testing.T) *visitor {
 	v.must(nil, v.s.Pause(ctx, upstream.ID, longText, time.Time{}))
 	v.must(v.s.Enqueue(ctx, core.Task{ID: longJob, Handler: longHandler, Queue: longQueue, Payload: job.Payload, AtMostOnce: true}))
 	v.must(v.s.Enqueue(ctx, core.Task{Handler: longHandler + "x", Queue: longQueue}))
-	v.must(nil, v.s.Hold(ctx, core.Hold{Queue: longQueue + "x", Reason: longText}))
-	grant := core.Grant{Role: core.RoleEditor, Prefixes: []string{longPrefix}, Queues: []string{longQueue}}
-	v.must(v.s.CreateToken(ctx, core.Token{Name: unbroken("token", 60), Grant: grant, Expires: time.Now().Add(90 * 24 * time.Hour)}))
+	v.must(nil, admin.New(v.s).Hold(ctx, admintype.Hold{Queue: longQueue + "x", Reason: longText}))
+	grant := admintype.Grant{Role: admintype.RoleEditor, Prefixes: []string{longPrefix}, Queues: []string{longQueue}}
+	v.must(admin.New(v.s).CreateToken(ctx, admintype.Token{Name: unbroken("token", 60), Grant: grant, Expires: time.Now().Add(90 * 24 * time.Hour)}))
 	return v
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -45,9 +47,9 @@ func (v *visitor) addTeam(prefix, failingHandler string) {
 	v.must(v.s.PutCalendar(ctx, core.Calendar{Name: prefix + "holidays"}))
 }
 
-func (v *visitor) signIn(name string, grant core.Grant) {
+func (v *visitor) signIn(name string, grant admintype.Grant) {
 	v.t.Helper()
-	secret, err := v.s.CreateToken(v.t.Context(), core.Token{Name: name, Grant: grant})
+	secret, err := admin.New(v.s).CreateToken(v.t.Context(), admintype.Token{Name: name, Grant: grant})
 	v.must(nil, err)
 	v.do("sign in as "+name, see("Sign in"), typeIn("dialog [name=token]", secret), click("dialog .main"), signedInAs(name+"Sign out"))
 }
@@ -78,22 +80,22 @@ func TestRelease_EachRoleSeesItsActions(t *testing.T) {
 		{"#/admin", "in progress", [4]string{"", "", "", "cordon hold revoke token"}},
 	}
 	v.do("open", desktop(), navigate(v.base))
-	for role := core.RoleViewer; role <= core.RoleAdmin; role++ {
-		v.signIn(role.String(), core.Grant{Role: role})
+	for role := admintype.RoleViewer; role <= admintype.RoleAdmin; role++ {
+		v.signIn(role.String(), admintype.Grant{Role: role})
 		for _, p := range pages {
 			// The Now page lists a run, with its Cancel button, only after some seconds.
 			v.do(role.String()+" on "+p.hash, navigate(v.base+p.hash), see(p.text), actionsIn("main > :not([data-k=two])", p.actions[role-1]))
 		}
 		v.do("delete all tasks", navigate(v.base+"#/tasks"), see("no luck"),
-			wait(fmt.Sprintf(`document.body.innerText.includes("Delete all") === %v`, role >= core.RoleEditor)))
-		v.do("the link to the tokens", hasTokensLink(role == core.RoleAdmin))
+			wait(fmt.Sprintf(`document.body.innerText.includes("Delete all") === %v`, role >= admintype.RoleEditor)))
+		v.do("the link to the tokens", hasTokensLink(role == admintype.RoleAdmin))
 		v.do("the shortcut", navigate(v.base+"#/jobs/billing~job"), see("Definition"), chromedp.KeyEvent("r"))
-		if role == core.RoleViewer {
+		if role == admintype.RoleViewer {
 			v.do("is refused", see("does not permit this action"), closed)
 			v.do("the form", navigate(v.base+"#/new"), see("You may not add jobs"))
 			v.do("the tokens", navigate(v.base+"#/tokens"), see("needs the admin role"))
 		} else {
-			v.do("asks", see("Run billing/job now?"), wait(fmt.Sprintf(`!!document.querySelector("dialog [name=payload]") === %v`, role >= core.RoleEditor)),
+			v.do("asks", see("Run billing/job now?"), wait(fmt.Sprintf(`!!document.querySelector("dialog [name=payload]") === %v`, role >= admintype.RoleEditor)),
 				click("dialog .acts [type=button]"), closed)
 		}
 		v.do("sign out", navigate(v.base+"#/jobs"), click("[data-do=signOut]"))
@@ -111,11 +113,11 @@ func TestRelease_ActionsFollowTheScope(t *testing.T) {
 	elsewhere := hourly("billing/elsewhere", "work")
 	elsewhere.Queue = "other"
 	v.put(elsewhere)
-	for name, grant := range map[string]core.Grant{
-		"staff":   {Role: core.RoleViewer},
-		"billing": {Role: core.RoleEditor, Prefixes: []string{"billing/"}, Queues: []string{core.DefaultQueue}},
+	for name, grant := range map[string]admintype.Grant{
+		"staff":   {Role: admintype.RoleViewer},
+		"billing": {Role: admintype.RoleEditor, Prefixes: []string{"billing/"}, Queues: []string{core.DefaultQueue}},
 	} {
-		v.must(v.s.CreateToken(t.Context(), core.Token{Name: name, Grant: grant, Users: []string{"ann@example.com"}}))
+		v.must(admin.New(v.s).CreateToken(t.Context(), admintype.Token{Name: name, Grant: grant, Users: []string{"ann@example.com"}}))
 	}
 	v.do("the jobs", desktop(), navigate(v.base+"#/jobs"), signedInAs("ann@example.com"), hasTokensLink(false),
 		actionsIn(`[data-k="billing/job"]`, "choose pause run"), actionsIn(`[data-k="shop/job"], [data-k="billing/elsewhere"]`, ""))
@@ -130,7 +132,7 @@ func TestRelease_ActionsFollowTheScope(t *testing.T) {
 	v.do("the calendars", navigate(v.base+"#/calendars"), actionsIn(`[data-k="billing/holidays"]`, "calendar remove"), actionsIn(`[data-k="shop/holidays"]`, ""))
 	v.do("the audit log", navigate(v.base+"#/audit"), wait(`[...document.querySelectorAll("[data-do=rollback]")].map(b => b.dataset.id).join() === "billing/job"`))
 
-	v.must(nil, v.s.RevokeToken(t.Context(), "billing"))
+	v.must(nil, admin.New(v.s).RevokeToken(t.Context(), "billing"))
 	v.do("her access ends without a reload", actionsIn("main", ""))
 	v.checkScriptErrors()
 }
@@ -139,7 +141,7 @@ func TestRelease_TeamDefaults(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Trust: nobody})
 	v.do("open", desktop(), navigate(v.base+"#/new"))
-	v.signIn("billing-ci", core.Grant{Role: core.RoleEditor, Prefixes: []string{"billing/"}, Queues: []string{"money"}, Handlers: []string{"work"}})
+	v.signIn("billing-ci", admintype.Grant{Role: admintype.RoleEditor, Prefixes: []string{"billing/"}, Queues: []string{"money"}, Handlers: []string{"work"}})
 	v.do("the form", wait(`document.getElementById("f-id").value === "billing/"`), wait(`document.getElementById("f-queue").checkVisibility()`),
 		wait(`document.getElementById("f-does").length === 1`))
 	v.shot("team-new")
@@ -151,9 +153,9 @@ func TestRelease_TeamDefaults(t *testing.T) {
 		t.Errorf("queue %q, handler %q: %v", job.Queue, job.Handler, err)
 	}
 
-	v.must(nil, v.s.Hold(t.Context(), core.Hold{Reason: "the fleet"}))
+	v.must(nil, admin.New(v.s).Hold(t.Context(), admintype.Hold{Reason: "the fleet"}))
 	v.do("sign out", desktop(), click("[data-do=signOut]"))
-	v.signIn("queue-admin", core.Grant{Role: core.RoleAdmin, Queues: []string{"money"}})
+	v.signIn("queue-admin", admintype.Grant{Role: admintype.RoleAdmin, Queues: []string{"money"}})
 	v.do("maintenance", click(`header [href="#/maintenance"]`), see("in progress"), actionsIn("main", "hold"), hasTokensLink(false))
 	v.do("hold the queue", click("[data-do=hold]"), typeIn("dialog [name=reason]", "audit"), click("dialog .main"), closed,
 		actionsIn(`[data-k=hmoney]`, "endHold"), actionsIn(`[data-k=h]`, ""))
@@ -171,13 +173,13 @@ func TestRelease_NavigationWithoutAuthentication(t *testing.T) {
 
 	// The dashboard matches scopes itself, so it must agree with the Scheduler.
 	ids := []string{"a/x", "b/x", "mail", "mail~a/1", "mail~b/1", "b/send~a/1", "a/x:run:~1", "x:run:~a/1", "mail~u" + strings.Repeat("0", 23), "mail~u1"}
-	for _, grant := range []core.Grant{{}, {Prefixes: []string{"a/", "u"}}, {Queues: []string{core.DefaultQueue}}, {Queues: []string{"q"}}, {Handlers: []string{"mail"}}} {
-		grant.Role = core.RoleViewer
+	for _, grant := range []admintype.Grant{{}, {Prefixes: []string{"a/", "u"}}, {Queues: []string{core.DefaultQueue}}, {Queues: []string{"q"}}, {Handlers: []string{"mail"}}} {
+		grant.Role = admintype.RoleViewer
 		scope, err := json.Marshal(grant)
 		v.must(nil, err)
 		for _, id := range ids {
 			got := evaluate[bool](v, fmt.Sprintf(`import("./access.js").then(m => !!m.covers(%s, m.jobTarget(%q, {})))`, scope, id))
-			if got != (core.Access{grant}).AllowsJob(core.RoleViewer, &core.Job{ID: id}) {
+			if got != (admin.Access{grant}).AllowsJob(admintype.RoleViewer, &core.Job{ID: id}) {
 				t.Errorf("the dashboard reports %v for %s in %s", got, id, scope)
 			}
 		}

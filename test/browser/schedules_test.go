@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -73,7 +74,7 @@ func TestRelease_BackfillNamesTheFullJoin(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{})
 	v.put(hourly("orders", "work"))
-	fills, err := json.Marshal([]core.Fill{{Count: 3, FullJoin: "report", WaitsFor: "stock"}, {Count: 2}})
+	fills, err := json.Marshal([]jobtype.Fill{{Count: 3, FullJoin: "report", WaitsFor: "stock"}, {Count: 2}})
 	if err != nil {
 		t.Fatal(err)
 	}

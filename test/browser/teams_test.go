@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -13,7 +15,7 @@ import (
 func TestRelease_TeamPages(t *testing.T) {
 	t.Parallel()
 	v := newVisitor(t, web.Options{Trust: nobody})
-	secret, err := v.s.CreateToken(t.Context(), core.Token{Name: "root", Role: core.RoleAdmin})
+	secret, err := admin.New(v.s).CreateToken(t.Context(), admintype.Token{Name: "root", Role: admintype.RoleAdmin})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@ package browser
 import (
 	"testing"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/web"
 )
 
@@ -13,7 +13,7 @@ func TestRelease_NewTokenShowsItsWarningAndItsSecret(t *testing.T) {
 	const warning = `Warning: the prefix "mail" also matches`
 	v := newVisitor(t, web.Options{Trust: nobody})
 	v.do("open", desktop(), navigate(v.base+"#/tokens"))
-	v.signIn("admin", core.Grant{Role: core.RoleAdmin})
+	v.signIn("admin", admintype.Grant{Role: admintype.RoleAdmin})
 	v.do("create", click("[data-do=token]"), typeIn("dialog [name=name]", "mailer"), typeIn("dialog [name=prefixes]", "mail"), click("dialog .main"),
 		see("Save this secret now"), see(warning))
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -330,7 +330,7 @@ const openProblems = `[{
 }]`
 
 func (f *fixture) expectProblems() {
-	survey, err := f.scheduler().Survey(f.t.Context(), core.SurveyQuery{})
+	survey, err := admin.New(f.scheduler()).Survey(f.t.Context(), admin.SurveyQuery{})
 	f.check(err)
 	read, err := json.Marshal(survey.OpenProblems)
 	f.check(err)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/backend/raft"
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 )
 
@@ -182,7 +182,7 @@ var notTransferred = []string{"version", "pod"}
 func (f *fixture) checkTransferred(operations ...string) {
 	var added []any
 	for _, did := range operations {
-		added = append(added, map[string]any{"kind": core.AuditBackend, "did": did})
+		added = append(added, map[string]any{"kind": admintype.AuditBackend, "did": did})
 	}
 	f.Views[auditView] = append(added, f.Views[auditView].([]any)...)
 	f.expectViews(f.bin, f.Views, slices.Concat(changing, notTransferred)...)
@@ -221,8 +221,8 @@ func (f *fixture) checkMigration() {
 	f.fork("resumed", func(f *fixture) {
 		from := f.loadRedis("from")
 		f.scenario = f.loadRedis("to")
-		if action := from.field(f.bin, migrateLine(from.s.client, f.s.client), "action"); action != core.MigrateResume {
-			f.t.Errorf("the action of the second migration is %v, want %s", action, core.MigrateResume)
+		if action := from.field(f.bin, migrateLine(from.s.client, f.s.client), "action"); action != admintype.MigrateResume {
+			f.t.Errorf("the action of the second migration is %v, want %s", action, admintype.MigrateResume)
 		}
 		for _, bin := range f.bins() {
 			if a := call(f.t, bin, f.dir, from.s.client, "job pause billing/report"); a.code != 1 || !strings.Contains(a.errors, "moved") {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -197,7 +199,7 @@ func (n *nemesis) move(ctx context.Context, from, to *fleet) error {
 	logged := time.Now()
 	_, err := transfer.Migrate(ctx, from.store, to.store, core.MigrateOptions{
 		SourceName: from.name, TargetName: to.name, AllowUnserved: true,
-		Progress: func(m *core.Migration) {
+		Progress: func(m *admintype.Migration) {
 			if time.Since(logged) >= 2*nemesisTTL {
 				logged = time.Now()
 				n.t.Logf("%s the migrator to %s has moved %d of %d jobs, and waits for %q", clockTime(logged), to.name, m.Moved, m.Total, m.Waiting)
@@ -219,6 +221,6 @@ func awaitStandby(ctx context.Context, f *fleet) error {
 
 // hasMigration reports whether a migration to the fleet's standby store has begun.
 func hasMigration(ctx context.Context, f *fleet) bool {
-	m, err := f.client.Migration(ctx)
+	m, err := admin.New(f.client).Migration(ctx)
 	return err == nil && m != nil && m.Peer != ""
 }

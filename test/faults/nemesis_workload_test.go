@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -149,7 +151,9 @@ func (w *workload) submit(id string, want expectation, store func(context.Contex
 
 // hold puts the fleet on hold for the given time, and records when each pod confirmed the hold.
 func (w *workload) hold(length time.Duration) {
-	w.retry(w.onCurrentFleet(func(ctx context.Context, c *core.Scheduler) error { return c.Hold(ctx, core.Hold{Reason: "nemesis"}) }))
+	w.retry(w.onCurrentFleet(func(ctx context.Context, c *core.Scheduler) error {
+		return admin.New(c).Hold(ctx, admintype.Hold{Reason: "nemesis"})
+	}))
 	confirmed := confirmedHold{since: map[string]time.Time{}}
 	begin := time.Now()
 	for time.Since(begin) < length {
@@ -174,12 +178,12 @@ func (w *workload) hold(length time.Duration) {
 // endHold returns nil once the fleet's hold has certainly ended. No response of a standby shows
 // that, because the old backend may have a hold that the migration will bring along.
 func endHold(ctx context.Context, c *core.Scheduler) error {
-	migration, err := c.Migration(ctx)
+	migration, err := admin.New(c).Migration(ctx)
 	if err != nil {
 		return err
 	}
-	switch err := c.EndHold(ctx, ""); {
-	case migration != nil && migration.Role == core.MigrationStandby:
+	switch err := admin.New(c).EndHold(ctx, ""); {
+	case migration != nil && migration.Role == admintype.MigrationStandby:
 		return errors.Join(errors.New("a standby cannot end the hold of the old backend"), err)
 	case errors.Is(err, core.ErrNotFound): // the response to an earlier attempt was lost
 		return nil
@@ -192,7 +196,7 @@ func endHold(ctx context.Context, c *core.Scheduler) error {
 func (w *workload) checkNoHold() {
 	w.t.Helper()
 	waitfor.Success(w.t, "the holds are read", func() error {
-		m, err := w.home.client.Maintenance(w.t.Context())
+		m, err := admin.New(w.home.client).Maintenance(w.t.Context())
 		if len(m.Holds) > 0 {
 			w.t.Errorf("these holds are still in effect: %+v", m.Holds)
 		}

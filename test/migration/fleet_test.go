@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -59,7 +60,7 @@ func checkMoved(t *testing.T, l *ledger, from, to *fleet) {
 	if err := from.client.Pause(ctx, "up", "", time.Time{}); !errors.Is(err, core.ErrMigrated) {
 		t.Errorf("a pause in the old store: %v", err)
 	}
-	if m, err := to.client.Migration(ctx); m != nil || err != nil {
+	if m, err := admin.New(to.client).Migration(ctx); m != nil || err != nil {
 		t.Errorf("the new store is not in normal operation: %+v, %v", m, err)
 	}
 	for _, id := range []string{"up", "retry", "grouped-0"} {

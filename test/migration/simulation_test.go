@@ -17,6 +17,8 @@ import (
 
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/quota"
 	"github.com/belfry-io/belfry/transfer"
@@ -115,7 +117,7 @@ func (s *simulation) migrate(l *ledger, seed uint64) (to int) {
 			}
 			continue
 		}
-		if m, _ := s.status(1 - to); err == nil && seed%2 == 1 || m != nil && m.Role == core.MigrationStandby {
+		if m, _ := s.status(1 - to); err == nil && seed%2 == 1 || m != nil && m.Role == admintype.MigrationStandby {
 			to = 1 - to
 		}
 		if errors.Is(err, core.ErrRefused) && attempt >= 6 {
@@ -156,12 +158,12 @@ func (s *simulation) fillAndMoveBack() {
 }
 
 // status returns the migration status of a store. It bypasses the faulty network.
-func (s *simulation) status(i int) (*core.Migration, error) {
+func (s *simulation) status(i int) (*admintype.Migration, error) {
 	client, err := core.New(s.stores[i], nil)
 	if err != nil {
 		return nil, err
 	}
-	return client.Migration(context.Background())
+	return admin.New(client).Migration(context.Background())
 }
 
 var errInterrupted = errors.New("interrupted")

@@ -8,22 +8,23 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // groups times the list of groups with an even backlog, and again beside one huge group.
 func (b *bench) groups() {
 	const tenants = 10_000
 	b.enqueueInGroups(func(i int) string { return fmt.Sprint("tenant-", i%tenants) })
-	b.timeGroups("evenly spread", core.GroupQuery{})
+	b.timeGroups("evenly spread", admin.GroupQuery{})
 
 	b.enqueueInGroups(func(int) string { return "huge" })
-	first := b.timeGroups("with one huge group", core.GroupQuery{})
+	first := b.timeGroups("with one huge group", admin.GroupQuery{})
 	exact := !first.Estimated && !first.AtLeast
 	if first.Name != "huge" || exact && first.Waiting != b.jobs {
 		b.t.Errorf("the first group is %+v", first)
 	}
 	b.add("count of the huge group", float64(first.Waiting), "tasks", 0, nil)
-	b.timeGroups("one group by name", core.GroupQuery{Name: "huge"})
+	b.timeGroups("one group by name", admin.GroupQuery{Name: "huge"})
 }
 
 func (b *bench) enqueueInGroups(groupOf func(i int) string) {
@@ -47,11 +48,11 @@ func (b *bench) enqueueInGroups(groupOf func(i int) string) {
 }
 
 // timeGroups reports the slowest of five calls, and returns the first group.
-func (b *bench) timeGroups(name string, q core.GroupQuery) (first core.GroupBacklog) {
+func (b *bench) timeGroups(name string, q admin.GroupQuery) (first admin.GroupBacklog) {
 	var slowest time.Duration
 	for range 5 {
 		began := time.Now()
-		list, err := b.client.Groups(b.t.Context(), q)
+		list, err := admin.New(b.client).Groups(b.t.Context(), q)
 		must(b.t, err)
 		slowest = max(slowest, time.Since(began))
 		first = list.Groups[0]

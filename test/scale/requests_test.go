@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/testutil/proctest"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
@@ -94,7 +95,7 @@ func (d *dashboard) stop() {
 
 // counted reports whether the job counts are complete.
 func (d *dashboard) counted() bool {
-	s, err := d.client.Survey(d.t.Context(), core.SurveyQuery{})
+	s, err := admin.New(d.client).Survey(d.t.Context(), admin.SurveyQuery{})
 	if d.countedAt.IsZero() && err == nil && (s.Census == nil || !s.Census.Counted.IsZero()) {
 		d.countedAt = time.Now()
 	}
@@ -104,7 +105,7 @@ func (d *dashboard) counted() bool {
 // timeRequests times each request on a new pod, and leaves the last pod running. It reports whether
 // the job counts were complete for all requests.
 func (d *dashboard) timeRequests() (complete bool) {
-	counted := d.jobs < core.MaxSurvey || !d.countedAt.IsZero()
+	counted := d.jobs < admin.MaxSurvey || !d.countedAt.IsZero()
 	complete = counted
 	label := func(name string) string {
 		if counted {

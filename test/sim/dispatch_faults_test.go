@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // farSpread is the length of the period in which the tasks beyond the horizon are due.
@@ -42,12 +44,12 @@ func (d *dispatchSim) holdOperations(r *rand.Rand) []randomOperation {
 func (d *dispatchSim) hold(queue string, duration time.Duration) {
 	d.holds[queue] = time.Time{}
 	d.call(nil, "hold of queue "+queue, func(ctx context.Context) error {
-		return d.operator.Hold(ctx, core.Hold{Queue: queue, Reason: "simulation"})
+		return admin.New(d.operator).Hold(ctx, admintype.Hold{Queue: queue, Reason: "simulation"})
 	})
 	d.holds[queue] = time.Now()
 	d.sleep(duration)
 	d.holds[queue] = time.Time{}
-	d.call(nil, "end of the hold of queue "+queue, func(ctx context.Context) error { return d.operator.EndHold(ctx, queue) })
+	d.call(nil, "end of the hold of queue "+queue, func(ctx context.Context) error { return admin.New(d.operator).EndHold(ctx, queue) })
 	delete(d.holds, queue)
 }
 

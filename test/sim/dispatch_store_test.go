@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -89,7 +88,7 @@ func (c *replicaConn) Watch(ctx context.Context, fn func(core.Change)) error {
 			switch {
 			case c.config.on["silent-loss"] && c.roll(0.1):
 			case c.config.on["reported-loss"] && c.roll(0.02):
-				watchgap.Report(ctx)
+				core.ReportWatchGap(ctx)
 			default:
 				c.advance(inFlight[0].committed)
 				fn(inFlight[0].change)

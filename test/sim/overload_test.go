@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -111,10 +113,10 @@ func (o *overload) run() {
 		o.w.pause(230 * time.Millisecond)
 	}
 
-	o.must(o.client.Hold(ctx, core.Hold{Queue: "light", Reason: "test"}))
+	o.must(admin.New(o.client).Hold(ctx, admintype.Hold{Queue: "light", Reason: "test"}))
 	held := o.now()
 	o.w.pause(crashFrom - o.now())
-	o.must(o.client.EndHold(ctx, "light"))
+	o.must(admin.New(o.client).EndHold(ctx, "light"))
 	o.w.pause(time.Second)
 	o.checkShownRunning()
 	// A claim whose response never arrives is lost by design, so the pod dies between two claims.

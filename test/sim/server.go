@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -183,7 +183,7 @@ func (s *server) subscribe(ctx context.Context, buffer int) (changes <-chan core
 	ch := make(chan core.Change, buffer)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	topics, filtered := topic.Filter(ctx)
+	topics, filtered := storetype.TopicsOf(ctx)
 	s.watch[ch] = func(c core.Change, op *core.Op) bool { return topics.Wants(op.Topic) && (c.Key != "" || !filtered) }
 	return ch, func() {
 		s.mu.Lock()

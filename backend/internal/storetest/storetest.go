@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // LargeBatch writes 70 MiB with one Apply. It reads the records back with one Get, and again as the
@@ -79,7 +79,7 @@ func WatchGap(t *testing.T, s core.Store, disrupt func()) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	gaps := make(chan struct{}, 1)
-	ctx = watchgap.WithCallback(ctx, func() {
+	ctx = storetype.OnWatchGap(ctx, func() {
 		select {
 		case gaps <- struct{}{}:
 		default:

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/testutil/waitfor"
 )
 
@@ -75,7 +75,7 @@ func Topics(t *testing.T, s core.Store) {
 	all := WatchTopics(t.Context(), t, s)
 	all.Await(t, s, 0, 1, 3, 32)
 	want := []int{0, 1, 2, 7}
-	filtered := WatchTopics(topic.WithFilter(t.Context(), topic.Set(0).With(1).With(2).With(7)), t, s)
+	filtered := WatchTopics(storetype.WithTopics(t.Context(), storetype.TopicSet(0).With(1).With(2).With(7)), t, s)
 	if got := filtered.Await(t, s, want...); !slices.Equal(got, want) {
 		t.Errorf("got the topics %v, want %v", got, want)
 	}

@@ -7,8 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/topic"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // Backlog is the number of changes buffered for each watcher. A watcher misses changes while its
@@ -22,7 +21,7 @@ type Feed struct {
 }
 
 type watcher struct {
-	topics    topic.Set
+	topics    storetype.TopicSet
 	reportGap func()
 }
 
@@ -62,8 +61,8 @@ func (f *Feed) Watch(ctx context.Context, end <-chan struct{}, fn func(core.Chan
 	if f.Watchers == nil {
 		f.Watchers = make(map[chan core.Change]watcher)
 	}
-	topics, _ := topic.Filter(ctx)
-	f.Watchers[w] = watcher{topics, func() { watchgap.Report(ctx) }}
+	topics, _ := storetype.TopicsOf(ctx)
+	f.Watchers[w] = watcher{topics, func() { core.ReportWatchGap(ctx) }}
 	f.mu.Unlock()
 	defer func() {
 		f.mu.Lock()

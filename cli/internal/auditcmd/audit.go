@@ -13,7 +13,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -65,7 +65,7 @@ func listFlags() []cli.Flag {
 }
 
 func list(env *cmdutil.Env, c *cli.Context, job string) (err error) {
-	q, limit := core.AuditQuery{Job: job, By: c.String("by"), Edits: c.Bool("edits")}, c.Int("limit")
+	q, limit := admintype.AuditQuery{Job: job, By: c.String("by"), Edits: c.Bool("edits")}, c.Int("limit")
 	if q.Since, err = cmdutil.ParseTime("since", c.String("since"), time.Now()); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func list(env *cmdutil.Env, c *cli.Context, job string) (err error) {
 	})
 }
 
-func changesOf(e *core.AuditEntry) (lines []string) {
+func changesOf(e *admintype.AuditEntry) (lines []string) {
 	for _, ch := range e.Changes {
 		lines = append(lines, fmt.Sprintf("%s: %s -> %s", ch.Field, explain.Brief(cmp.Or(ch.Old, "unset")), explain.Brief(cmp.Or(ch.New, "unset"))))
 	}
@@ -104,14 +104,14 @@ func changesOf(e *core.AuditEntry) (lines []string) {
 }
 
 // writeEntry writes one row for the entry, and a further row for each further changed field.
-func writeEntry(w io.Writer, e *core.AuditEntry) {
+func writeEntry(w io.Writer, e *admintype.AuditEntry) {
 	var details []string
 	if e.Detail != "" {
 		details = append(details, e.Detail)
 	}
 	details = append(details, changesOf(e)...)
 	subject := e.Name
-	if e.Kind != core.AuditJob {
+	if e.Kind != admintype.AuditJob {
 		subject = strings.TrimSpace(e.Kind + " " + e.Name)
 	}
 	output.Row(w, explain.UTC(e.Time.Truncate(time.Second)), e.ID, e.By, e.Did, subject, append(details, "")[0])

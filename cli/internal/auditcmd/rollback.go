@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -54,7 +55,7 @@ definition again.
 }
 
 // describeRollback writes what a rollback has changed. entry is nil if that is unknown.
-func describeRollback(w io.Writer, entry *core.AuditEntry, warnings []string) {
+func describeRollback(w io.Writer, entry *admintype.AuditEntry, warnings []string) {
 	if entry == nil {
 		return
 	}

@@ -30,7 +30,7 @@ func NewHost(env *cmdutil.Env) *cli.Command {
 				level = slog.LevelError
 			}
 			log := slog.New(slog.NewTextHandler(env.Stderr, &slog.HandlerOptions{Level: level}))
-			if err := bench.Host(backend.WithLogger(c.Context, log), env.Stdin, env.Stdout, env.OpenStore, log); err != nil {
+			if err := bench.Host(backend.WithLogger(c.Context, log), env.Stdin, env.Stdout, env.OpenStore, log, env.OnPod); err != nil {
 				return errors.Join(cmdutil.ErrReported, err) // Host has reported the error to the parent process
 			}
 			return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/daysoff"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -54,17 +55,17 @@ error then says how old they are.`,
 	}
 }
 
-// maxCensusCalendars is the size limit of [core.Census.Calendars].
+// maxCensusCalendars is the size limit of [admin.Census.Calendars].
 const maxCensusCalendars = 50
 
 // listUsers returns the number of jobs that use each calendar. If the numbers come from the census,
 // it also returns the census and prints a note.
-func listUsers(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client) (map[string]int, *core.Census, error) {
+func listUsers(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client) (map[string]int, *admin.Census, error) {
 	if c.Bool("all") {
 		users, err := calendarUsers(ctx, s)
 		return users, nil, err
 	}
-	v, err := s.Survey(ctx, core.SurveyQuery{})
+	v, err := s.Survey(ctx, admin.SurveyQuery{})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -91,7 +92,7 @@ type calendarLine struct {
 	Last core.Day     `json:"last,omitzero"`
 	Jobs int          `json:"jobs"` // number of jobs that use the calendar
 
-	Census *core.Census `json:"census,omitempty"` // set if Jobs is an estimate from the census
+	Census *admin.Census `json:"census,omitempty"` // set if Jobs is an estimate from the census
 
 	left daysoff.Ahead // summary of the remaining dates, for the table
 }

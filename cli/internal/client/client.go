@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/rpc"
 )
 
@@ -21,7 +22,9 @@ type Client interface {
 }
 
 // FromScheduler returns a Client that accesses the store directly through s.
-func FromScheduler(s *core.Scheduler) Client { return &rpc.Local{Scheduler: s, Backend: s.Store()} }
+func FromScheduler(s *core.Scheduler) Client {
+	return &rpc.Local{Client: admin.New(s), Backend: s.Store()}
+}
 
 // JobReader reads jobs and their status. A [core.Scheduler] implements it, too.
 type JobReader interface {

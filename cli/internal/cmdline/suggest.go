@@ -8,7 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/internal/base/spelling"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 func unknownCommand(commands []*cli.Command, name string) error {
@@ -67,7 +67,7 @@ func unknownFlag(flags []cli.Flag, written, name string) error {
 func nearest(names []string, written string) string {
 	best, distance := "", max(2, len(written)/3)+1
 	for _, n := range names {
-		if d := spelling.Distance(n, written); len(n) > 1 && d < distance && d < len(n) {
+		if d := textutil.Distance(n, written); len(n) > 1 && d < distance && d < len(n) {
 			best, distance = n, d
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/rpc"
 	"github.com/belfry-io/belfry/tracing"
 )
@@ -70,7 +71,7 @@ func (env *Env) NewClient(store core.Store) (*rpc.Local, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &rpc.Local{Scheduler: s, Backend: store}, nil
+	return &rpc.Local{Client: admin.New(s), Backend: store}, nil
 }
 
 // NewScheduler returns a Scheduler that manages the jobs in store and does not run them.

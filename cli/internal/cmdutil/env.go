@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/backend"
 	"github.com/belfry-io/belfry/cli/internal/output"
+	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -24,6 +25,8 @@ type Env struct {
 	Environ   []string                         // base environment of the programs that the exec handler starts
 
 	Version string // version of belfry
+
+	OnPod func(*core.Scheduler) // receives each Scheduler that a command is about to run
 
 	ArgsBeforeDash int // number of positional arguments before "--"
 

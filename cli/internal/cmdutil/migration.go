@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/cli/internal/client"
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
@@ -25,10 +25,10 @@ func (env *Env) warnOfMigration(ctx context.Context, s client.Client) {
 }
 
 // migrationWarning describes a migration, and adds the remedy if the migration needs attention.
-func migrationWarning(m *core.Migration, now time.Time) string {
+func migrationWarning(m *admintype.Migration, now time.Time) string {
 	p := health.Migration(m, now)
 	text := p.Cause
-	if m.Role != core.MigrationStandby && m.Finished.IsZero() {
+	if m.Role != admintype.MigrationStandby && m.Finished.IsZero() {
 		text += "; no list shows the jobs in transit"
 	}
 	if p.Severity == health.Severe {

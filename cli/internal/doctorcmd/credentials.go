@@ -7,6 +7,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/credexpiry"
 	"github.com/belfry-io/belfry/internal/health"
 	"github.com/belfry-io/belfry/internal/rpc"
@@ -27,7 +28,7 @@ func readCredentials(ctx context.Context, s client.Client, cluster *health.Clust
 
 	cluster.Tokens, err = s.Tokens(ctx)
 	if errors.Is(err, core.ErrRefused) || errors.Is(err, core.ErrForbidden) { // only an admin can list tokens
-		cluster.OwnToken = core.Token{Created: used.TokenCreated, Expires: used.TokenExpires}
+		cluster.OwnToken = admintype.Token{Created: used.TokenCreated, Expires: used.TokenExpires}
 		return nil
 	}
 	return err

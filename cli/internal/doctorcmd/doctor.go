@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -164,7 +165,7 @@ func (d *diagnosis) survey(ctx context.Context, s client.Client) (_ *health.Clus
 	if err := d.useClusterTime(ctx, s); err != nil {
 		return nil, err
 	}
-	survey, err := s.Survey(ctx, core.SurveyQuery{})
+	survey, err := s.Survey(ctx, admin.SurveyQuery{})
 	if err != nil {
 		d.report(store.Problems()) // they may explain a refusal
 		return nil, err

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -26,7 +28,7 @@ func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 	gone.Beat = now.Add(-time.Hour)
 	leaving := pod
 	leaving.Draining = true
-	d.report(health.NewCluster(&core.Survey{Now: now, Pods: []core.Pod{pod, gone, leaving}, Jobs: []core.JobStatus{busy, late, later}}).Problems())
+	d.report(health.NewCluster(&admin.Survey{Now: now, Pods: []core.Pod{pod, gone, leaving}, Jobs: []core.JobStatus{busy, late, later}}).Problems())
 	var text strings.Builder
 	d.table(&text)
 	for _, want := range []string{"ignore their cancellation and hold 2 workers", "pod p (s): all 4 workers are busy", "it has been silent for 1h0m0s: it has crashed", "it is shutting down", "2 jobs are overdue: a suitable pod is running, but no pod has claimed the trigger: late, later\n"} {
@@ -41,12 +43,12 @@ func TestDoctorReportsPodStatesAndOverdueJobs(t *testing.T) {
 
 func TestDoctorReportsBlockedJoins(t *testing.T) {
 	t.Parallel()
-	cluster := health.NewCluster(&core.Survey{})
+	cluster := health.NewCluster(&admin.Survey{})
 	cluster.Required = health.KnownJobs{}
 	for i := range 12 {
 		missing := fmt.Sprint("gone", i)
 		cluster.Required[missing] = nil
-		cluster.Jobs = append(cluster.Jobs, core.JobStatus{ID: fmt.Sprint("j", i), Join: &core.JoinStatus{Missing: []string{missing}}})
+		cluster.Jobs = append(cluster.Jobs, core.JobStatus{ID: fmt.Sprint("j", i), Join: &jobtype.JoinStatus{Missing: []string{missing}}})
 	}
 
 	var d diagnosis

@@ -12,13 +12,14 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
 // An incomplete describes a diagnosis that is based on a part of the jobs.
 type incomplete struct {
-	*core.Census
+	*admin.Census
 
 	Checked int `json:"checked"` // number of jobs that were read
 }

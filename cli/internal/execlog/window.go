@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/evidence"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -170,7 +170,7 @@ func historyIsTruncated(job *core.JobStatus) bool {
 func maxAttempts(j *core.Job) int {
 	n := 1 + j.Retry.Max
 	if j.Reruns() {
-		n += jobsyntax.MaxTakeovers
+		n += jobfield.MaxTakeovers
 	}
 	return n
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -57,7 +57,7 @@ func rejectFlagsBeforeSubcommand(c *cli.Context) error {
 }
 
 func run(env *cmdutil.Env, c *cli.Context) error {
-	q := core.GroupQuery{Name: c.String("name"), Prefix: c.String("prefix"), Queue: c.String("queue"), Limit: c.Int("limit")}
+	q := admin.GroupQuery{Name: c.String("name"), Prefix: c.String("prefix"), Queue: c.String("queue"), Limit: c.Int("limit")}
 	if q.Limit == 0 {
 		return cmdutil.Usagef("--limit: 0 is out of range; use 1 to 200")
 	}
@@ -74,7 +74,7 @@ func run(env *cmdutil.Env, c *cli.Context) error {
 	})
 }
 
-func writeTable(w io.Writer, list core.GroupRanking, now time.Time) {
+func writeTable(w io.Writer, list admin.GroupRanking, now time.Time) {
 	if len(list.Groups) == 0 {
 		fmt.Fprintln(w, "found no group with waiting tasks or an override")
 	} else {
@@ -99,7 +99,7 @@ func writeTable(w io.Writer, list core.GroupRanking, now time.Time) {
 	}
 }
 
-func writeRow(w io.Writer, g *core.GroupBacklog, now time.Time) {
+func writeRow(w io.Writer, g *admin.GroupBacklog, now time.Time) {
 	waiting := strconv.Itoa(g.Waiting)
 	if g.Estimated {
 		waiting = "~" + waiting
@@ -129,7 +129,7 @@ func writeRow(w io.Writer, g *core.GroupBacklog, now time.Time) {
 	output.Row(w, g.Name, strings.Join(g.Queues, ","), waiting, g.Running, oldest, limit, rate, strings.Join(overrides, ", "))
 }
 
-func blockingText(b *core.BlockingTask, now time.Time) string {
+func blockingText(b *admin.BlockingTask, now time.Time) string {
 	text := cmp.Or(b.ID, "a task outside your scope") + ": " + b.State.String()
 	if !b.Since.IsZero() {
 		text += " for " + seconds(now.Sub(b.Since))

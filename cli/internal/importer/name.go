@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // wrappers lists programs and shell keywords that only start another program. A job is never named
@@ -64,5 +64,5 @@ func sanitizeID(text string) string {
 		}
 		return '-'
 	}, text)
-	return strings.Trim(cliptext.Head(text, 100), "-.")
+	return strings.Trim(textutil.Head(text, 100), "-.")
 }

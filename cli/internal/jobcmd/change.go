@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A change is the output of a command that modifies a job.
@@ -22,9 +23,9 @@ type change struct {
 
 	Waiting int `json:"waiting,omitempty"` // for a paused job, the number of queued runs and retries that will still start
 
-	Skipped   *skipped     `json:"skipped,omitempty"`
-	Unskipped []core.Skip  `json:"unskipped,omitempty"`
-	KeptPause *core.Paused `json:"kept_pause,omitempty"` // an existing pause that outlasts the requested one
+	Skipped   *skipped       `json:"skipped,omitempty"`
+	Unskipped []jobtype.Skip `json:"unskipped,omitempty"`
+	KeptPause *core.Paused   `json:"kept_pause,omitempty"` // an existing pause that outlasts the requested one
 
 	detail string // follows the job id in text output
 }

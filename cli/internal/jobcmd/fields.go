@@ -10,7 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -82,7 +82,7 @@ func formatValue(value json.RawMessage) string {
 	case json.Unmarshal(value, &text) == nil:
 		return text
 	case len(value) > most:
-		return fmt.Sprintf("%s (%d bytes)", cliptext.Excerpt(string(value), most), len(value))
+		return fmt.Sprintf("%s (%d bytes)", textutil.Excerpt(string(value), most), len(value))
 	}
 	return string(value)
 }

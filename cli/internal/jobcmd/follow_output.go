@@ -6,8 +6,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
@@ -26,7 +26,7 @@ func newLiveOutput(attempt int, format termtext.Format) liveOutput {
 }
 
 // next returns the lines of o that have not been printed yet.
-func (l *liveOutput) next(o core.Output, now time.Time) []string {
+func (l *liveOutput) next(o jobtype.Output, now time.Time) []string {
 	for i := len(o.Text) - 1; i >= max(0, len(o.Text)-utf8.UTFMax); i-- { // defer an incomplete UTF-8 sequence to the next call
 		if utf8.RuneStart(o.Text[i]) {
 			if !utf8.FullRuneInString(o.Text[i:]) {
@@ -45,7 +45,7 @@ func (l *liveOutput) next(o core.Output, now time.Time) []string {
 		l.screen.skip(missed)
 	}
 	if text != "" || missed > 0 {
-		l.wrote, l.seen = o.Wrote, cliptext.Valid(strings.TrimLeftFunc(o.Text, func(r rune) bool { return r == utf8.RuneError }))
+		l.wrote, l.seen = o.Wrote, textutil.Valid(strings.TrimLeftFunc(o.Text, func(r rune) bool { return r == utf8.RuneError }))
 	}
 	return l.screen.update(text, now)
 }

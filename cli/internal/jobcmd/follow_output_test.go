@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/termtext"
 )
 
@@ -26,7 +26,7 @@ func TestLiveOutputIsShownOnce(t *testing.T) {
 		var got []string
 		for at := 0; at < size-size/5; at += 900 {
 			now = now.Add(time.Second)
-			o := core.Output{Text: text[max(0, at-4096):at], Wrote: int64(at)}
+			o := jobtype.Output{Text: text[max(0, at-4096):at], Wrote: int64(at)}
 			got = append(got, l.next(o, now)...)
 		}
 		got = append(got, l.finish(text[max(0, size-kept):], int64(size))...)
@@ -43,7 +43,7 @@ func TestLiveOutputWithoutLineEnds(t *testing.T) {
 	l, now := newLiveOutput(1, termtext.Line.Text), time.Now()
 	show := func(text string, after time.Duration) []string {
 		now = now.Add(after)
-		return l.next(core.Output{Text: text, Wrote: int64(len(text))}, now)
+		return l.next(jobtype.Output{Text: text, Wrote: int64(len(text))}, now)
 	}
 	const question = "10%\r20%\rGo on? [y/N] "
 	if got := show(question, 0); len(got) != 0 {
@@ -61,7 +61,7 @@ func TestLiveOutputWithoutLineEnds(t *testing.T) {
 func TestLiveOutputReportsMissedBytes(t *testing.T) {
 	t.Parallel()
 	l := newLiveOutput(1, termtext.Line.Text)
-	got := l.next(core.Output{Text: "half\nwhole\n", Wrote: 1011}, time.Now())
+	got := l.next(jobtype.Output{Text: "half\nwhole\n", Wrote: 1011}, time.Now())
 	if len(got) != 2 || got[0] != "... 1005 bytes of output are no longer available" || got[1] != "whole" {
 		t.Errorf("got %q", got)
 	}
@@ -78,7 +78,7 @@ func TestLiveOutputKeepsColorsBetweenPolls(t *testing.T) {
 	for _, part := range []string{"\x1b[31mone\n", "two\x1b[3", "2mthree\x1b]0;title\a\n"} {
 		text += part
 		now = now.Add(lineWait + time.Second)
-		got = append(got, l.next(core.Output{Text: text, Wrote: int64(len(text))}, now)...)
+		got = append(got, l.next(jobtype.Output{Text: text, Wrote: int64(len(text))}, now)...)
 	}
 	want := []string{"\x1b[31mone\x1b[0m", "\x1b[31mtwo\x1b[0m", "\x1b[32mthree\x1b[0m"}
 	if !slices.Equal(got, want) {
@@ -103,7 +103,7 @@ func TestLiveOutputHoldsRedrawnLines(t *testing.T) {
 			text += strings.Join(last, "\n") + "\n"
 			if i%framesPerPoll == 0 {
 				now = now.Add(time.Second)
-				got = append(got, l.next(core.Output{Text: text[max(0, len(text)-4096):], Wrote: int64(len(text))}, now)...)
+				got = append(got, l.next(jobtype.Output{Text: text[max(0, len(text)-4096):], Wrote: int64(len(text))}, now)...)
 			}
 		}
 		got = append(got, l.finish(text[len(text)-16<<10:], int64(len(text)))...)
@@ -131,7 +131,7 @@ func TestLiveOutputPrintsChangedLines(t *testing.T) {
 	} {
 		text += step.text
 		now = now.Add(step.after)
-		if got := strings.Join(l.next(core.Output{Text: text, Wrote: int64(len(text))}, now), "|"); got != step.want {
+		if got := strings.Join(l.next(jobtype.Output{Text: text, Wrote: int64(len(text))}, now), "|"); got != step.want {
 			t.Errorf("after %q: got %q, want %q", text, got, step.want)
 		}
 	}

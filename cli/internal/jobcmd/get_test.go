@@ -12,6 +12,8 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/termtext"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/why"
@@ -49,7 +51,7 @@ func TestWhyBackfilled(t *testing.T) {
 			{"bad", "failed", "for 1999-12-31T23:00:00Z"},
 			{"quiet", "succeeded", "for 1999-12-31T23:00:00Z"},
 		} {
-			facts, err := why.Gather(t.Context(), s, core.Trigger{Job: c.job, Fire: begin.Add(-time.Hour)})
+			facts, err := why.Gather(t.Context(), admin.New(s), core.Trigger{Job: c.job, Fire: begin.Add(-time.Hour)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -75,7 +77,7 @@ func TestGetNamesTheFullJoinOfABackfill(t *testing.T) {
 	t.Parallel()
 	job := core.JobStatus{
 		ID: "orders", Schedule: core.Every(time.Hour),
-		Fills: []core.Fill{{Count: 2}, {Count: 3, FullJoin: "report", WaitsFor: "stock"}},
+		Fills: []jobtype.Fill{{Count: 2}, {Count: 3, FullJoin: "report", WaitsFor: "stock"}},
 	}
 	var table strings.Builder
 	jobTable(&table, &job, &jobDetails{format: termtext.Line.Text})

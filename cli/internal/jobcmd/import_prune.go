@@ -9,7 +9,6 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobsync"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/prunetext"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -24,7 +23,8 @@ func (im *jobImport) confirmPrune(ctx context.Context, removals jobsync.Removals
 	total := 0
 	for _, r := range removals {
 		if r.Paused.Len > 0 {
-			fmt.Fprintf(im.env.Stderr, "warning: %s: %s\n", &r.Paused, prunetext.LostPauses)
+			fmt.Fprintf(im.env.Stderr, "warning: %s: deleting paused jobs that are no longer declared; "+
+				"a rollback to the earlier declaration would recreate them unpaused, so pause them again after such a rollback\n", &r.Paused)
 		}
 		first = append(first, r.IDs.First...)
 		total += r.IDs.Len

@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/joblinks"
 )
@@ -17,7 +18,7 @@ func joinRows(w io.Writer, s *core.JobStatus, found joblinks.Findings) {
 	}
 	for _, id := range s.Requires {
 		state := "missing"
-		if i := slices.IndexFunc(s.Join.Succeeded, func(u core.UpstreamSuccess) bool { return u.Job == id }); i >= 0 {
+		if i := slices.IndexFunc(s.Join.Succeeded, func(u jobtype.UpstreamSuccess) bool { return u.Job == id }); i >= 0 {
 			state = "succeeded for " + explain.UTC(s.Join.Succeeded[i].Nominal)
 		}
 		output.Row(w, "requires", id+": "+state)

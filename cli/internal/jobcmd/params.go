@@ -11,7 +11,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/jobfile"
 )
 
@@ -53,8 +53,8 @@ func usageRows(w io.Writer, job *core.Job) {
 	}
 	for _, p := range job.Params {
 		text := p.Name + ": " + p.Allowed()
-		if jobsyntax.RestrictsParam(cmp.Or(job.Handler, job.ID), p.Type, p.Pattern) {
-			text = p.Name + ": " + jobsyntax.RestrictedText
+		if jobfield.RestrictsParam(cmp.Or(job.Handler, job.ID), p.Type, p.Pattern) {
+			text = p.Name + ": " + jobfield.RestrictedText
 		}
 		switch {
 		case p.Default != "":

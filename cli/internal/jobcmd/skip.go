@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -99,17 +100,17 @@ func unskipJob(ctx context.Context, s client.Client, ch *change) error {
 const noFutureSkips = "no future fire time is skipped"
 
 // restoredRanges describes the fire times that job regains if skips are undone at the time now.
-func restoredRanges(job *core.JobStatus, skips []core.Skip, now time.Time) string {
+func restoredRanges(job *core.JobStatus, skips []jobtype.Skip, now time.Time) string {
 	var ranges []string
 	for _, skip := range skips {
 		if first, last := explain.RestoredFireTimes(job, skip, now); !first.IsZero() {
-			ranges = append(ranges, skipRange(core.Skip{From: first, Through: last}))
+			ranges = append(ranges, skipRange(jobtype.Skip{From: first, Through: last}))
 		}
 	}
 	return cmp.Or(strings.Join(slices.Compact(ranges), ", "), noFutureSkips)
 }
 
-func skipRange(k core.Skip) string {
+func skipRange(k jobtype.Skip) string {
 	if k.From.Equal(k.Through) {
 		return explain.UTC(k.From)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -31,7 +31,7 @@ writes from an earlier holder.
 				return err
 			}
 			if locks == nil {
-				locks = []core.LockInfo{} // encode an empty list as [] and not as null
+				locks = []admin.LockInfo{} // encode an empty list as [] and not as null
 			}
 			return env.Print(c, locks, func(w io.Writer) {
 				output.Row(w, "NAME", "POD", "SESSION", "SINCE", "TOKEN")

@@ -10,7 +10,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -58,7 +58,7 @@ Notifications and the job belfry:heartbeat continue, unless you add --strict. Wi
 			&cli.BoolFlag{Name: "strict", Usage: "also stop notifications and the job belfry:heartbeat"},
 		)...),
 		Action: func(c *cli.Context) (err error) {
-			h := core.Hold{Reason: c.String("reason"), Strict: c.Bool("strict")}
+			h := admintype.Hold{Reason: c.String("reason"), Strict: c.Bool("strict")}
 			if h.Until, err = cmdutil.TimeFlag(c, "until"); err != nil {
 				return err
 			}
@@ -73,7 +73,7 @@ Notifications and the job belfry:heartbeat continue, unless you add --strict. Wi
 }
 
 // holdQueues starts the hold h on each of the command's queues.
-func holdQueues(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, h core.Hold) error {
+func holdQueues(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client.Client, h admintype.Hold) error {
 	before, err := s.Maintenance(ctx)
 	if err != nil {
 		return err

@@ -14,14 +14,15 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/holdscope"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
 // A target is the set of pods to which a new hold or cordon applies.
 type target struct {
-	holdscope.Scope
+	admintype.HoldScope
 
 	strict bool              // the holds also stop the monitoring jobs
 	unsure map[string]string // by session, the names of the pods that may have runs and that are not draining
@@ -91,7 +92,7 @@ func (t *target) classify(pods []core.Pod, drain bool) (waiting, gone []string) 
 		if t.strict { // the pod may still obey an earlier hold that was not strict
 			held = p.HeldStrictly
 		}
-		applies, confirmed := t.Check(holdscope.Pod{Name: p.Name, Queues: p.Queues, Held: held, Cordoned: p.Cordoned})
+		applies, confirmed := t.Check(admintype.PodHolds{Name: p.Name, Queues: p.Queues, Held: held, Cordoned: p.Cordoned})
 		switch {
 		case !applies:
 			continue
@@ -149,7 +150,7 @@ func printStatus(ctx context.Context, env *cmdutil.Env, c *cli.Context, s client
 		return err
 	}
 	status := struct {
-		core.Maintenance
+		admin.Maintenance
 
 		Warnings []string `json:"warnings"`
 	}{m, []string{}}

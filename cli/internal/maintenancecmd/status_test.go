@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/holdscope"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 // A pod that disappears during a drain may have left its programs running, unless it was idle or shut
@@ -31,8 +31,8 @@ func TestDrainWaitsForTheRunsThatAreHeldBack(t *testing.T) {
 		{Name: "heartbeat", Session: "1", Queues: queues, Held: queues, Cordoned: true, Running: 1},
 		{Name: "delivery", Session: "2", Queues: queues, Held: queues, Cordoned: true, Finishing: queues},
 	}
-	for _, scope := range []holdscope.Scope{{Queues: []string{""}}, {Queues: queues}, {Pods: []string{"heartbeat", "delivery"}}} {
-		x := &target{Scope: scope}
+	for _, scope := range []admintype.HoldScope{{Queues: []string{""}}, {Queues: queues}, {Pods: []string{"heartbeat", "delivery"}}} {
+		x := &target{HoldScope: scope}
 		waiting, _ := x.classify(pods, true)
 		if !slices.Equal(waiting, []string{"delivery (has runs in progress)"}) {
 			t.Errorf("%+v: waiting for %v", scope, waiting)

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -66,8 +67,8 @@ func checkName(ctx context.Context, s client.Client, o *core.Override) (warning 
 		}
 		return "no pod serves the queue " + o.Queue + "; check the name with belfry pods"
 	}
-	list, err := s.Groups(ctx, core.GroupQuery{Name: o.Group})
-	if err != nil || slices.ContainsFunc(list.Groups, func(g core.GroupBacklog) bool { return len(g.Queues) > 0 || g.Running > 0 }) {
+	list, err := s.Groups(ctx, admin.GroupQuery{Name: o.Group})
+	if err != nil || slices.ContainsFunc(list.Groups, func(g admin.GroupBacklog) bool { return len(g.Queues) > 0 || g.Running > 0 }) {
 		return ""
 	}
 	return "the group " + o.Group + " has no waiting task and no running attempt; check the name with belfry groups"

@@ -12,7 +12,8 @@ import (
 	"github.com/belfry-io/belfry/archive"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/bytesize"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
 
@@ -68,7 +69,7 @@ func (plan *podPlan) openArchive(env *cmdutil.Env, c *cli.Context) error {
 		return cmdutil.Usagef("--archive-max-age: %q is not a duration of at least 1m; use a value such as 90d", age)
 	}
 	size := env.Setting(c, "archive-max-size", envMaxSize)
-	o.MaxSize = bytesize.Parse(size)
+	o.MaxSize = textutil.ParseSize(size)
 	if o.MaxSize < 1e6 {
 		return cmdutil.Usagef("--archive-max-size: %q is not a size of at least 1MB; use a value such as 500MB or 10GiB", size)
 	}
@@ -99,7 +100,7 @@ func (plan *podPlan) startArchive(ctx context.Context, env *cmdutil.Env, s *core
 	if plan.archive == nil {
 		return func() {}
 	}
-	s.ArchiveAudit(plan.archive.KeepAudit)
+	admin.New(s).ArchiveAudit(plan.archive.KeepAudit)
 	plan.archive.Start(ctx, s, store)
 	return func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveDrain)

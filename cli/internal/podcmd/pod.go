@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/notifycmd"
 	"github.com/belfry-io/belfry/cli/internal/traceexport"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/evidence"
 	"github.com/belfry-io/belfry/internal/base/shutdown"
 	"github.com/belfry-io/belfry/notify"
@@ -140,7 +141,8 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 	if err != nil {
 		return errors.Join(err, store.Close())
 	}
-	s.ReportProblems(plan.problems.texts)
+	env.OnPod(s)
+	admin.New(s).ReportProblems(plan.problems.texts)
 	registerHandlers(env, s, plan, writer, c.Done())
 	if err := plan.registerNotifier(store, s); err != nil {
 		return errors.Join(err, store.Close())

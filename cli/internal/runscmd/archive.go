@@ -12,7 +12,8 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/rpc"
 )
@@ -81,7 +82,7 @@ func (g *collector) selectsArchived(o *core.Outcome) bool {
 		return q.selects(o)
 	}
 	_, known := g.found.ended[o.Job]
-	isTask := strings.Contains(o.Job, jobsyntax.TaskMark)
+	isTask := strings.Contains(o.Job, jobfield.TaskMark)
 	if q.filtersJobs() && !known || isTask && o.Kind == core.Succeeded {
 		return false
 	}
@@ -101,7 +102,7 @@ func (g *collector) noteCutHistory(job *core.JobStatus) {
 		oldest = explain.Earliest(oldest, o.Ended)
 	}
 	cut := kept < job.Counts.Fires-job.Counts.Pending && oldest.After(g.query.since)
-	if cut && len(g.cutHistories) < core.MaxSurvey {
+	if cut && len(g.cutHistories) < admin.MaxSurvey {
 		g.cutHistories[job.ID] = oldest
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/cli/internal/client"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/health"
 )
 
@@ -43,12 +44,12 @@ func (g *collector) readEveryJob(ctx context.Context, s client.Client) error {
 	return nil
 }
 
-// readPrefix reads up to [core.MaxSurvey] jobs with the query's prefix, and reports whether those
+// readPrefix reads up to [admin.MaxSurvey] jobs with the query's prefix, and reports whether those
 // were all.
 func (g *collector) readPrefix(ctx context.Context, s client.Client) (complete bool, err error) {
 	n := 0
 	for job, err := range s.Jobs(ctx, core.JobQuery{Prefix: g.query.jobs.Prefix, Deleted: true, SkipTasks: true}) {
-		if n++; err != nil || n > core.MaxSurvey {
+		if n++; err != nil || n > admin.MaxSurvey {
 			return false, err
 		}
 		if g.query.selectsJob(&job) {
@@ -60,7 +61,7 @@ func (g *collector) readPrefix(ctx context.Context, s client.Client) (complete b
 
 // readSurvey reads all jobs of a small store, and the notable jobs of a large store.
 func (g *collector) readSurvey(ctx context.Context, s client.Client) error {
-	q, survey := g.query, core.SurveyQuery{Deleted: true}
+	q, survey := g.query, admin.SurveyQuery{Deleted: true}
 	if q.filtersJobs() && !q.live { // only a job's definition shows whether the filter selects its incidents
 		for o, err := range s.Outcomes(ctx, core.OutcomeQuery{Kinds: q.outcomes, Since: q.since, Until: q.end(), Limit: maxIncidentJobs, Brief: true}) {
 			if err != nil {
@@ -82,7 +83,7 @@ func (g *collector) readSurvey(ctx context.Context, s client.Client) error {
 	if c := v.Census; c != nil {
 		read := fmt.Sprintf("%d of about %d jobs were read, mainly those that are running, failing or due soon", len(v.Jobs), c.Jobs)
 		if q.jobs.Prefix != "" {
-			read = fmt.Sprintf("the first %d jobs with the prefix and %s", core.MaxSurvey, read)
+			read = fmt.Sprintf("the first %d jobs with the prefix and %s", admin.MaxSurvey, read)
 		}
 		g.found.incomplete = fmt.Sprintf("only %s (%s)", read, health.CensusAge(c, v.Now))
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -69,7 +71,7 @@ func TestWhyJoinsFormACycle(t *testing.T) {
 
 		x.put(core.Job{ID: "start", Schedule: core.Manual(), OnSuccess: []string{"c3"}})
 		x.want("c1", "waits for upstream jobs", "!cycle")
-		x.access = core.Access{{Role: core.RoleViewer, Prefixes: []string{"c"}}} // hides the job "start"
+		x.access = admin.Access{{Role: admintype.RoleViewer, Prefixes: []string{"c"}}} // hides the job "start"
 		x.want("c1", "waits for upstream jobs", "!cycle")
 	})
 }

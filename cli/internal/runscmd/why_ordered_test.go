@@ -9,6 +9,8 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/why"
 )
@@ -40,8 +42,8 @@ func TestWhyNamesTheTaskInFront(t *testing.T) {
 				}
 			}
 
-			scoped := core.WithAccess(t.Context(), core.Access{{Role: core.RoleViewer, Handlers: []string{"ours"}}})
-			facts, err := why.Gather(scoped, s, core.Trigger{Job: "ours~a"})
+			scoped := admin.WithAccess(t.Context(), admin.Access{{Role: admintype.RoleViewer, Handlers: []string{"ours"}}})
+			facts, err := why.Gather(scoped, admin.New(s), core.Trigger{Job: "ours~a"})
 			if err != nil {
 				t.Fatal(err)
 			}

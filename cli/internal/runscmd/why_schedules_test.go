@@ -10,6 +10,8 @@ import (
 	"github.com/belfry-io/belfry/backend/memory"
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/why"
@@ -20,7 +22,7 @@ import (
 type whyScene struct {
 	t      *testing.T
 	s      *core.Scheduler
-	access core.Access
+	access admin.Access
 }
 
 func startWhyScene(t *testing.T) (x *whyScene, stop func()) {
@@ -34,7 +36,7 @@ func startWhyScene(t *testing.T) (x *whyScene, stop func()) {
 		}
 		return nil
 	})
-	return &whyScene{t: t, s: s, access: core.Access{{Role: core.RoleViewer}}}, stop
+	return &whyScene{t: t, s: s, access: admin.Access{{Role: admintype.RoleViewer}}}, stop
 }
 
 func (x *whyScene) put(jobs ...core.Job) {
@@ -50,8 +52,8 @@ func (x *whyScene) put(jobs ...core.Job) {
 // want checks the explanation of JOB or JOB@TIME. A text that starts with "!" must not appear.
 func (x *whyScene) want(ask, verdict string, texts ...string) {
 	x.t.Helper()
-	ctx := core.WithAccess(x.t.Context(), x.access)
-	facts, err := why.Gather(ctx, x.s, explain.ResolveRun(ctx, x.s, ask))
+	ctx := admin.WithAccess(x.t.Context(), x.access)
+	facts, err := why.Gather(ctx, admin.New(x.s), explain.ResolveRun(ctx, x.s, ask))
 	if err != nil {
 		x.t.Fatal(err)
 	}
@@ -98,7 +100,7 @@ func TestWhyJoin(t *testing.T) {
 		x.want("report", "succeeded", "triggered after a@2000-01-01T00:11:00Z", "missing: a: no new success", "missing: b: no new success", "!too old")
 		x.want("report@2000-01-01T00:11:00Z", "succeeded")
 
-		x.access = core.Access{{Role: core.RoleViewer, Prefixes: report}}
+		x.access = admin.Access{{Role: admintype.RoleViewer, Prefixes: report}}
 		x.put(core.Job{ID: "report-2", Schedule: core.Manual(), Requires: []string{"a", "absent"}})
 		x.want("report-2", "waits for upstream jobs", "a: outside your scope", "absent: outside your scope", "!link", "!exist")
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/clitest"
 	"github.com/belfry-io/belfry/cli/internal/jobtext"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/internal/health"
@@ -82,7 +83,7 @@ func TestWhy(t *testing.T) {
 			{"finished", "once@" + at(10*time.Minute), "finished", "reached its max_runs limit of 1"},
 			{"never fired", "queue", "not yet", "not yet: due in 55m50s"},
 		} {
-			facts, err := why.Gather(t.Context(), s, explain.ResolveRun(t.Context(), s, c.ask))
+			facts, err := why.Gather(t.Context(), admin.New(s), explain.ResolveRun(t.Context(), s, c.ask))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -258,7 +259,7 @@ func TestWhyRateLimited(t *testing.T) {
 
 func whyOf(t *testing.T, s *core.Scheduler, job string, fire time.Time) *why.Explanation {
 	t.Helper()
-	facts, err := why.Gather(t.Context(), s, core.Trigger{Job: job, Fire: fire})
+	facts, err := why.Gather(t.Context(), admin.New(s), core.Trigger{Job: job, Fire: fire})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -66,7 +67,7 @@ authenticated (see --http-user-header in belfry serve --help).
 }
 
 func runCreate(env *cmdutil.Env, c *cli.Context) (err error) {
-	t := core.Token{
+	t := admintype.Token{
 		Name: c.Args().First(), Users: c.StringSlice("user"), Groups: c.StringSlice("group"),
 		Prefixes: c.StringSlice("prefix"), Queues: c.StringSlice("queue"), Handlers: c.StringSlice("handler"),
 	}
@@ -110,7 +111,7 @@ func listCommand(env *cmdutil.Env) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return env.Print(c, append([]core.Token{}, tokens...), func(w io.Writer) {
+			return env.Print(c, append([]admintype.Token{}, tokens...), func(w io.Writer) {
 				output.Row(w, "NAME", "ROLE", "STATE", "CREATED BY", "SCOPE")
 				for i := range tokens {
 					t := &tokens[i]
@@ -121,7 +122,7 @@ func listCommand(env *cmdutil.Env) *cli.Command {
 	}
 }
 
-func stateOf(t *core.Token, now time.Time) string {
+func stateOf(t *admintype.Token, now time.Time) string {
 	switch {
 	case !t.Revoked.IsZero():
 		return "revoked"
@@ -133,7 +134,7 @@ func stateOf(t *core.Token, now time.Time) string {
 	return "valid"
 }
 
-func scopeOf(t *core.Token) string {
+func scopeOf(t *admintype.Token) string {
 	var parts []string
 	add := func(title string, list []string) {
 		if len(list) > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/internal/explain"
 )
 
@@ -16,10 +17,10 @@ import (
 func warnOfHolds(env *cmdutil.Env, c *cli.Context, store core.Store) {
 	ctx, cancel := cmdutil.WaitContext(c)
 	defer cancel()
-	var m core.Maintenance
+	var m admin.Maintenance
 	s, err := env.NewScheduler(store)
 	if err == nil {
-		m, err = s.Maintenance(ctx)
+		m, err = admin.New(s).Maintenance(ctx)
 	}
 
 	var warnings []string

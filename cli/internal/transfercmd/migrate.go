@@ -12,6 +12,8 @@ import (
 	"github.com/belfry-io/belfry/cli/internal/cmdutil"
 	"github.com/belfry-io/belfry/cli/internal/output"
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/internal/explain"
 	"github.com/belfry-io/belfry/transfer"
 )
@@ -58,7 +60,7 @@ first.
 
 // A migrationResult is the output of "belfry migrate".
 type migrationResult struct {
-	*core.MigrationPlan
+	*admintype.MigrationPlan
 
 	From     string `json:"from"`
 	To       string `json:"to"`
@@ -77,7 +79,7 @@ func (r *migrationResult) table(w io.Writer) {
 	switch {
 	case len(r.Problems) > 0:
 		fmt.Fprintln(w, "The checks failed, so nothing was changed.")
-	case r.Finished, r.Action == core.MigrateNothing:
+	case r.Finished, r.Action == admintype.MigrateNothing:
 		fmt.Fprintln(w, "All jobs have moved. Point all clients at the new backend, and stop the old pods.")
 	default:
 		fmt.Fprintf(w, "The checks passed. Run the command without --dry-run to %s the migration.\n", r.Action)
@@ -109,11 +111,11 @@ func runMigrate(env *cmdutil.Env, c *cli.Context) error {
 	r.MigrationPlan, err = transfer.Migrate(env.WithActor(c.Context, c), from, to, core.MigrateOptions{
 		SourceName: r.From, TargetName: r.To, AllowUnserved: c.Bool("allow-unserved"), AssumeDead: c.Bool("assume-dead"),
 		Progress: status.show,
-		Confirm: func(plan *core.MigrationPlan) (err error) {
+		Confirm: func(plan *admintype.MigrationPlan) (err error) {
 			switch {
 			case c.Bool("dry-run"):
 				return errDryRun
-			case !c.Bool("yes") && plan.Action != core.MigrateNothing:
+			case !c.Bool("yes") && plan.Action != admintype.MigrateNothing:
 				output.Warnings(env.Stderr, plan.Warnings...)
 				err = env.Confirm(c.Context, fmt.Sprintf("Move %s from %s to %s?", output.Plural(plan.Jobs, "job"), r.From, r.To), "add --yes")
 			}
@@ -146,7 +148,7 @@ type statusLine struct {
 
 const statusInterval = 10 * time.Second
 
-func (s *statusLine) show(m *core.Migration) {
+func (s *statusLine) show(m *admintype.Migration) {
 	if m.Silent && !s.silent {
 		s.clear()
 		fmt.Fprintf(s.w, "warning: %s; %s\n", explain.SilentSource, explain.SilentSourceRemedy)
@@ -192,11 +194,11 @@ func runAbandon(env *cmdutil.Env, c *cli.Context) error {
 	}
 	ctx, cancel := cmdutil.WaitContext(c)
 	defer cancel()
-	m, err := s.Migration(ctx)
+	m, err := admin.New(s).Migration(ctx)
 	if err != nil {
 		return err
 	}
-	takesBack := m != nil && (m.Role == core.MigrationSource || m.Reverses)
+	takesBack := m != nil && (m.Role == admintype.MigrationSource || m.Reverses)
 	if takesBack {
 		output.Warnings(env.Stderr, m.Peer+" keeps its copies of the jobs, and its pods run them whenever it is reachable and has space; "+
 			"stop those pods permanently, or use --from and --to instead of --abandon, which can also move back from a full backend")
@@ -211,7 +213,7 @@ func runAbandon(env *cmdutil.Env, c *cli.Context) error {
 		}
 	}
 	var result abandoned
-	if result.TakenBack, err = s.AbandonMigration(env.WithActor(c.Context, c)); err != nil {
+	if result.TakenBack, err = transfer.Abandon(env.WithActor(c.Context, c), store); err != nil {
 		return err
 	}
 	warnOfHolds(env, c, store)

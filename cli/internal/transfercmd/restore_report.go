@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/cli/internal/output"
-	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/transfer"
 )
 
@@ -29,7 +29,7 @@ func printRestored(w io.Writer, result *transfer.Restored) {
 }
 
 // printSkipped prints each range with an exclusive end, as "belfry job backfill" expects it.
-func printSkipped(w io.Writer, ranges []core.SkippedRange) {
+func printSkipped(w io.Writer, ranges []admintype.SkippedRange) {
 	if len(ranges) == 0 {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A Verdict is a pod's decision about a due attempt that it is able to run (R46).
@@ -52,7 +53,7 @@ type Attempt struct {
 
 // cannotWait reports whether the attempt could be dropped while the pod leaves it to the others.
 func (a *Attempt) cannotWait(now clock.Micros) bool {
-	skips := a.Due != 0 && a.Spec.Misfire.Mode == jobdef.MisfireSkip
+	skips := a.Due != 0 && a.Spec.Misfire.Mode == jobtype.MisfireSkip
 	if skips && now+misfireMargin >= a.Due+a.Spec.MisfireThreshold(a.Due) {
 		return true
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 const (
@@ -155,12 +156,12 @@ func (s *script) setView() {
 func (s *script) newAttempt(t *testing.T, d *datadriven.TestData, name string) *scriptAttempt {
 	t.Helper()
 	job := jobdef.Job{
-		ID: handler + "~" + name, Handler: handler, Schedule: schedule.At(s.now.Store.Time()), Retry: jobdef.Retry{Max: 3},
+		ID: handler + "~" + name, Handler: handler, Schedule: jobtype.Schedule(schedule.At(s.now.Store.Time())), Retry: jobtype.Retry{Max: 3},
 		Group: argument[string](t, d, "group"), GroupLimit: argument[int](t, d, "limit"),
 	}
 	d.MaybeScanArgs(t, "retries", &job.Retry.Max)
 	if d.HasArg("rate") {
-		job.GroupRate = jobdef.Rate{Starts: 1, Per: time.Second}
+		job.GroupRate = jobtype.Rate{Starts: 1, Per: time.Second}
 	}
 	if d.HasArg("deadline") {
 		job.Deadline = s.now.Store.Time().Add(argument[time.Duration](t, d, "deadline"))
@@ -168,20 +169,20 @@ func (s *script) newAttempt(t *testing.T, d *datadriven.TestData, name string) *
 	attempt := admission.Attempt{Waited: argument[time.Duration](t, d, "waited"), JobFailed: d.HasArg("job-failed"), Offered: d.HasArg("offered")}
 	if d.HasArg("job") {
 		job.ID = name
-		job.Schedule = schedule.Every(time.Minute)
+		job.Schedule = jobtype.Schedule(schedule.Every(time.Minute))
 		attempt.Due = s.now.Store
 	}
 	if d.HasArg("skip-in") {
-		job.Misfire = jobdef.Misfire{Mode: jobdef.MisfireSkip, After: argument[time.Duration](t, d, "skip-in")}
+		job.Misfire = jobtype.Misfire{Mode: jobtype.MisfireSkip, After: argument[time.Duration](t, d, "skip-in")}
 	}
 	attempt.Spec = jobdef.NewSpec(job, 1)
 
 	run := &step.Run{Takeovers: argument[int](t, d, "crashes")}
 	for range run.Takeovers {
-		run.PastAttempts = append(run.PastAttempts, step.PastAttempt{Kind: step.Lost})
+		run.PastAttempts = append(run.PastAttempts, step.PastAttempt{Kind: jobtype.Lost})
 	}
 	for _, session := range argument[[]string](t, d, "failed-on") {
-		run.PastAttempts = append(run.PastAttempts, step.PastAttempt{Kind: step.Failed, Session: session})
+		run.PastAttempts = append(run.PastAttempts, step.PastAttempt{Kind: jobtype.Failed, Session: session})
 	}
 	run.Attempt = len(run.PastAttempts) + 1
 	attempt.Run = run

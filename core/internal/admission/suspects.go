@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
@@ -112,7 +113,7 @@ func (c *Controller) NeedsIsolation(spec *jobdef.Spec, run *step.Run) bool {
 		return false
 	}
 	past := run.PastAttempts
-	return len(past) == 0 || past[len(past)-1].Kind == step.Lost
+	return len(past) == 0 || past[len(past)-1].Kind == jobtype.Lost
 }
 
 // IsolatingPeer returns the lowest session of the other pods that could run a task but are isolating

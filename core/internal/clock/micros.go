@@ -74,3 +74,6 @@ func (r *InstantReader) Read(field, text string) time.Time {
 	}
 	return t.UTC()
 }
+
+// SecondText formats t for a message, in UTC and without a fraction.
+func SecondText(t Micros) string { return t.Time().UTC().Format(time.RFC3339) }

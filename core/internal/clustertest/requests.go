@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 )
 
 // Client returns a Scheduler on which Run is not called.
@@ -140,9 +141,9 @@ func (c *Cluster) SetQueueRate(starts int, per time.Duration) core.Rate {
 }
 
 // Survey returns a survey of the whole cluster.
-func (c *Cluster) Survey() *core.Survey {
+func (c *Cluster) Survey() *admin.Survey {
 	c.T.Helper()
-	v, err := c.Client().Survey(c.T.Context(), core.SurveyQuery{})
+	v, err := admin.New(c.Client()).Survey(c.T.Context(), admin.SurveyQuery{})
 	c.Must(err)
 	return v
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
-	"github.com/belfry-io/belfry/internal/base/topic"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // A Host is the pod that a Dispatcher serves. Its methods must neither block nor call the Dispatcher.
@@ -51,7 +51,7 @@ type Share struct {
 	FreeWorkers   int      // of the takers, according to their heartbeats
 	HasCapacity   bool     // a taker has no backlog, so its next free worker would be idle
 
-	Helps map[string]topic.Set // the topics whose offers this pod and each taker receive
+	Helps map[string]storetype.TopicSet // the topics whose offers this pod and each taker receive
 }
 
 // OwnsLine reports whether the pod owns the groups in a line.

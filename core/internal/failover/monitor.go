@@ -17,6 +17,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Config holds what a monitor needs from its pod.
@@ -88,7 +89,7 @@ func (m *Monitor) Rewind(back clock.Micros) { m.claimsFrom = max(0, m.claimsFrom
 func (m *Monitor) FailedAt() clock.Micros { return clock.Micros(m.failedAt.Load()) }
 
 func (m *Monitor) emit(err error) {
-	m.config.Listener.Emit(report.Event{Kind: report.EventStore, Time: m.config.Client.Clock.StoreTime().Time(), Err: err})
+	m.config.Listener.Emit(jobtype.Event{Kind: jobtype.EventStore, Time: m.config.Client.Clock.StoreTime().Time(), Err: err})
 }
 
 // Failed handles the error of a store call. It emits one event for each outage.

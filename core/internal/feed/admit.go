@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A task that the pod does not admit is set aside, and the task dispatcher offers it to the others (R46).
@@ -79,7 +80,7 @@ func (f *Feed) setAside(c candidate, move func(t *dispatch.Task, taker string)) 
 // WithoutPayload returns a copy of a definition from which no run can be claimed.
 func WithoutPayload(spec *jobdef.Spec) *jobdef.Spec {
 	short := *spec
-	short.Payload = jobdef.Payload{}
+	short.Payload = jobtype.Payload{}
 	short.Rev = 0
 	return &short
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
-	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // owners divides the lanes between the pods (R38). It is not safe for concurrent use.
@@ -67,7 +67,7 @@ func (o *owners) computeShare(queue, handler string) *dispatch.Share {
 			share.HasCapacity = true
 		}
 	}
-	share.Helps = map[string]topic.Set{o.self: lane.HelpedBy(o.self, 1+len(share.Takers))}
+	share.Helps = map[string]storetype.TopicSet{o.self: lane.HelpedBy(o.self, 1+len(share.Takers))}
 	for _, taker := range share.Takers {
 		share.Helps[taker] = lane.HelpedBy(taker, 1+len(share.Takers))
 	}
@@ -111,7 +111,7 @@ func (o *owners) roles() (roles []string) {
 
 // topics returns the topics of the tasks that the pod owns or helps with. Handlers that the same
 // pods have are divided in the same way unless a pod is ejected, so it computes a share for only one of them.
-func (o *owners) topics() (topics topic.Set) {
+func (o *owners) topics() (topics storetype.TopicSet) {
 	view := o.view
 	var ejected []string // handlers
 	for _, peer := range view.Eligible {

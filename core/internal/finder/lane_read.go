@@ -8,7 +8,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/causalread"
 )
 
 // ReadLane returns the next page of a read by the task dispatcher.
@@ -27,7 +26,8 @@ func (f *Finder) ReadLane(ctx context.Context, read *dispatch.Read, queries []st
 // FetchTasks returns one observation for each key of a query. If that includes the definitions, the Record
 // of an observation is a *Job, which has no Spec if the pod cannot decode it.
 func (f *Finder) FetchTasks(ctx context.Context, query storetype.GetQuery) ([]dispatch.Observation, error) {
-	recs, err := f.get(causalread.With(ctx), query) // the pod has already heard of the tasks, and its claim checks their versions
+	query.Causal = true // the pod has already heard of the tasks, and its claim checks their versions
+	recs, err := f.get(ctx, query)
 	if err != nil {
 		return nil, err
 	}

@@ -5,8 +5,7 @@ import (
 	"sync"
 
 	"github.com/belfry-io/belfry/core/internal/keyspace"
-	"github.com/belfry-io/belfry/core/internal/report"
-	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // unreadableJobs remembers the jobs that the pod cannot decode, so that each is reported only once.
@@ -36,7 +35,7 @@ func (u *unreadableJobs) firstReport(key string, err error) bool {
 // pods that can decode it.
 func (f *Finder) ReportUnreadable(key string, err error) {
 	if f.unreadable.firstReport(key, err) {
-		trigger := step.Trigger{Job: strings.TrimPrefix(key, keyspace.JobPrefix)}
-		f.Listener.Emit(report.Event{Kind: report.EventUnreadable, Time: f.clock.StoreTime().Time(), Trigger: trigger, Err: err})
+		trigger := jobtype.Trigger{Job: strings.TrimPrefix(key, keyspace.JobPrefix)}
+		f.Listener.Emit(jobtype.Event{Kind: jobtype.EventUnreadable, Time: f.clock.StoreTime().Time(), Trigger: trigger, Err: err})
 	}
 }

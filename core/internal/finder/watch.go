@@ -9,8 +9,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/topic"
-	"github.com/belfry-io/belfry/internal/base/watchgap"
 )
 
 // watchSetup is the time allowed for a watch to subscribe. Not every Store reports when it has.
@@ -41,7 +39,7 @@ func (f *Finder) watch(ctx context.Context) {
 // can leave a stripe unassigned until the next heartbeat.
 func (f *Finder) subscribe(ctx context.Context) {
 	var reported atomic.Bool
-	ctx = watchgap.WithCallback(ctx, func() {
+	ctx = storetype.OnWatchGap(ctx, func() {
 		reported.Store(true)
 		f.NoteGap()
 		f.Filter.Invalidate() // a hold may have begun or ended
@@ -51,7 +49,7 @@ func (f *Finder) subscribe(ctx context.Context) {
 		reread := time.AfterFunc(watchSetup, func() {
 			f.Sessions.Refresh()
 			if !reported.Load() {
-				watchgap.Report(ctx)
+				storetype.WatchGapOf(ctx)()
 			}
 		})
 		err := f.Client.Store.Watch(ctx, f.noteChange)
@@ -77,14 +75,14 @@ func (f *Finder) noteChange(c storetype.Change) {
 // A watchFilter selects the notifications that a pod receives (R57). The zero value selects all.
 type watchFilter struct {
 	active bool
-	topics topic.Set
+	topics storetype.TopicSet
 }
 
 func (w watchFilter) apply(ctx context.Context) context.Context {
 	if !w.active {
 		return ctx
 	}
-	return topic.WithFilter(ctx, w.topics)
+	return storetype.WithTopics(ctx, w.topics)
 }
 
 // filterSettling is how long the pod's shares must stay the same before it drops surplus topics.
@@ -115,7 +113,7 @@ func (f *Finder) nextFilter(ctx context.Context, current, needed watchFilter) (n
 
 // SetTopics makes the watch follow the pod's shares of the lanes. A pod of a small fleet watches everything,
 // and does not call topics. Only the event loop may call SetTopics.
-func (f *Finder) SetTopics(topics func() topic.Set) {
+func (f *Finder) SetTopics(topics func() storetype.TopicSet) {
 	var filter watchFilter
 	if f.view.Load().Large() {
 		filter = watchFilter{active: true, topics: topics()}

@@ -50,3 +50,17 @@ func (d *DurationText) UnmarshalText(b []byte) error {
 	*d = DurationText(v)
 	return nil
 }
+
+// DurationsAsText holds the options of package json, and encodes each [time.Duration] like a
+// [DurationText].
+//
+//nolint:gochecknoglobals // constant
+var DurationsAsText = jsonv2.JoinOptions(
+	json.DefaultOptionsV1(),
+	jsonv2.WithMarshalers(jsonv2.MarshalToFunc(func(enc *jsontext.Encoder, d time.Duration) error {
+		return enc.WriteToken(jsontext.String(d.String()))
+	})),
+	jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(func(dec *jsontext.Decoder, d *time.Duration) error {
+		return jsonv2.UnmarshalDecode(dec, (*DurationText)(d))
+	})),
+)

@@ -3,10 +3,11 @@ package jobdef
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // AfterCompletion reports whether each fire time of the job depends on the end of its previous run.
-func (j *Job) AfterCompletion() bool { return j.Schedule.CompletionInterval() != 0 }
+func (j *Job) AfterCompletion() bool { return j.FireSchedule().CompletionInterval() != 0 }
 
 // FirstAllowed returns the first whole millisecond at or after t that is within NotBefore and
 // NotAfter and is not on an excluded date. It returns 0 if there is none.
@@ -28,10 +29,10 @@ func (c *jobValidator) afterCompletion(job *Job) {
 		return
 	}
 	const conflict = ` cannot be combined with an "after completion" schedule, `
-	if job.Overlap == OverlapQueue || job.Overlap == OverlapReplace {
+	if job.Overlap == jobtype.OverlapQueue || job.Overlap == jobtype.OverlapReplace {
 		c.Field("overlap", job.Overlap.String()+conflict+"which never fires during a run", "remove overlap, and set a timeout to stop a run that hangs")
 	}
-	if job.Misfire.Mode == MisfireAll {
+	if job.Misfire.Mode == jobtype.MisfireAll {
 		c.Field("misfire.mode", job.Misfire.Mode.String()+conflict+"which can miss only one fire time", "use once or skip")
 	}
 	if job.EveryPod != "" {

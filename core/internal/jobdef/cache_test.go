@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // The cache keeps only a bounded number of rarely firing jobs. They do not evict the jobs that fire
@@ -14,7 +15,7 @@ func TestSpecCacheIsBounded(t *testing.T) {
 	t.Parallel()
 	c := NewCache()
 	put := func(id string, every time.Duration) {
-		s := NewSpec(Job{ID: id, Schedule: schedule.Every(every)}, 1)
+		s := NewSpec(Job{ID: id, Schedule: jobtype.Schedule(schedule.Every(every))}, 1)
 		s.size = 150
 		c.Put(id, s)
 	}

@@ -2,6 +2,8 @@ package jobdef
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"strings"
 	"unique"
@@ -11,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
 	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
@@ -31,13 +34,15 @@ type specJSON struct {
 	ExcludedDates  []string     `json:"off,omitempty"`    // excluded dates, copied from the job's calendars
 	DebouncedSince clock.Micros `json:"first,omitempty"`
 	KeyFire        clock.Micros `json:"key_fire,omitempty"`
-	JobJSON
+	jobtype.Job
 	Newer  *newerJSON  `json:"newer,omitempty"`  // see reveal and markLinks
 	Timing *timingJSON `json:"timing,omitempty"` // see reveal
 
 	Needs      []string `json:"needs,omitempty"`     // see Spec.Needs
 	NeedsDates []string `json:"needs_off,omitempty"` // replaces ExcludedDates if Needs is set
 }
+
+func (v *specJSON) decode(b []byte) error { return jsonv2.Unmarshal(b, v, format.DurationsAsText) }
 
 // EncodeSpec returns the JSON form of spec. It fails only for a payload or schedule that Validate
 // rejects.
@@ -46,23 +51,23 @@ func EncodeSpec(spec *Spec) ([]byte, error) {
 	v := specJSON{
 		Rev:            spec.Rev,
 		RemovedAt:      spec.RemovedAt,
-		Expires:        spec.Expires && spec.Schedule.Fixed() != 0,
-		ExcludedDates:  spec.Schedule.Exclusions().Texts(),
+		Expires:        spec.Expires && spec.FireSchedule().Fixed() != 0,
+		ExcludedDates:  spec.FireSchedule().Exclusions().Texts(),
 		DebouncedSince: spec.DebouncedSince,
 		KeyFire:        spec.KeyFire,
-		JobJSON:        spec.ToJSON(),
+		Job:            spec.ForJSON(),
 	}
 	v.Source, v.Origin = jobsource.Split(spec.Source)
 	if spec.KeptFor() > OneOffRetention {
 		v.Expires = false // the retention implies it
 	}
-	if spec.Schedule == schedule.Manual() {
+	if spec.FireSchedule() == schedule.Manual() {
 		v.Expires = false
-		v.Schedule = schedule.StoredManual()
+		v.Schedule = jobtype.Schedule(schedule.StoredManual())
 	}
 	v.setNeeds(spec.Needs)
 	v.markLinks()
-	b, err := format.Marshal(v)
+	b, err := jsonv2.Marshal(&v, format.DurationsAsText, jsontext.EscapeForHTML(false))
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the definition of job %s: %w", spec.ID, err)
 	}
@@ -84,7 +89,7 @@ func (v *specJSON) setNeeds(needs []string) {
 // markLinks repeats the handler in "newer" if the job has a group, downstream jobs or a pod selector.
 // A migration by version 0.6.0 reads those fields only from a definition that has this one.
 func (v *specJSON) markLinks() {
-	if job := (*Job)(&v.plainJob); job.Group != "" || job.EveryPod != "" || job.HasDownstream() {
+	if job := (*Job)(&v.Job); job.Group != "" || job.EveryPod != "" || job.HasDownstream() {
 		v.Newer = &newerJSON{Handler: v.Handler}
 	}
 }
@@ -97,7 +102,7 @@ func (v *specJSON) markLinks() {
 // finished.
 func DecodeSpec(b []byte) (*Spec, error) {
 	var v specJSON
-	err := json.Unmarshal(b, &v)
+	err := v.decode(b)
 	head := specHead{Format: v.Format, Needs: v.Needs}
 	if err != nil {
 		head = headOf(b) // a newer version may have changed the other fields
@@ -116,7 +121,7 @@ func (v *specJSON) spec(size int) (*Spec, error) {
 	if err := v.reveal(); err != nil {
 		return nil, fmt.Errorf("cannot decode the definition of job %s: %w", v.ID, err)
 	}
-	job := v.job()
+	job := Job(v.Job)
 	if job.ID == "" {
 		return nil, fmt.Errorf("cannot decode the job's definition: %w", &fastjson.Error{
 			Field: "id", Problem: "the field is missing",
@@ -134,7 +139,7 @@ func (v *specJSON) spec(size int) (*Spec, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the excluded dates of job %s: %w", job.ID, err)
 	}
-	job.Schedule = job.Schedule.Kept().Excluding(excluded)
+	job.Schedule = jobtype.Schedule(job.FireSchedule().Kept().Excluding(excluded))
 
 	s := newSpec(&job, v.Rev)
 	s.Needs = v.Needs

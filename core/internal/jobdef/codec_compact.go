@@ -9,9 +9,11 @@ import (
 	"unique"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -29,7 +31,7 @@ func (s *Spec) codeFields(c *format.Coder) {
 	rev := clock.Micros(format.Int(c, &s.Rev, 0))
 	s.codeStart(c, rev)
 	c.Bool(&s.Expires)
-	c.Bool(&s.Payload.rewritable)
+	c.Bool(&s.content().Rewritable)
 	c.Bool(&s.Ordered)
 	c.Bool(&s.Discard)
 	c.Text(&s.Queue)
@@ -37,7 +39,7 @@ func (s *Spec) codeFields(c *format.Coder) {
 	format.Int(c, &s.Retention, usualRetention)
 	format.Int(c, &s.Timeout, 0)
 	format.Int(c, &s.Misfire.After, usualMisfireAfter)
-	format.Count(c, &s.Recover, RecoverRerun, RecoverRerun)
+	format.Count(c, &s.Recover, jobtype.RecoverRerun, jobtype.RecoverRerun)
 	format.Int(c, &s.Retry.Max, usualRetries)
 	format.Int(c, &s.Retry.Delay, 0)
 	format.Int(c, &s.Retry.Cap, 0)
@@ -58,10 +60,10 @@ func (s *Spec) codeStart(c *format.Coder, rev clock.Micros) {
 	start := schedule.At(time.UnixMilli(format.Near(c, &millis, int64(rev/clock.Millisecond))))
 	switch {
 	case c.Decoding():
-		s.Schedule, s.Resolved = start, start
+		s.Schedule, s.Resolved = jobtype.Schedule(start), start
 		c.Require(s.OneOff() != 0)
-	case s.Schedule == start && s.OneOff() != 0:
-		s.Schedule, s.Resolved = schedule.Schedule{}, schedule.Schedule{}
+	case s.FireSchedule() == start && s.OneOff() != 0:
+		s.Schedule, s.Resolved = jobtype.Schedule(schedule.Schedule{}), schedule.Schedule{}
 	}
 }
 
@@ -86,14 +88,14 @@ func EncodeCompact(spec *Spec) ([]byte, bool) {
 		return nil, false
 	}
 	rest := *spec.AsStored()
-	payload := rest.Payload.data
-	if string(payload) == jsonNull && rest.Payload.rewritable { // the JSON value null means no payload
+	payload := rest.content().Data
+	if string(payload) == content.JsonNull && rest.content().Rewritable { // the JSON value null means no payload
 		payload = nil
-		rest.Payload.rewritable = false
+		rest.content().Rewritable = false
 	}
 	rest.ID = ""
 	rest.Handler = ""
-	rest.Payload.data = nil
+	rest.content().Data = nil
 	rest.size = 0
 
 	c := format.NewEncoder(make([]byte, 0, 64+len(payload)))
@@ -142,7 +144,7 @@ func decodeCompact(id string, b []byte) (*Spec, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Payload.data = append([]byte(nil), payload...)
+	s.content().Data = append([]byte(nil), payload...)
 	s.ID = strings.Clone(id) // the key can be part of a large reply
 	handler, _, _ := strings.Cut(id, keyspace.TaskMark)
 	s.Handler = unique.Make(handler).Value()

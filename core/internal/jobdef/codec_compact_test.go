@@ -11,14 +11,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
 func usualTask() *Spec {
 	return NewSpec(Job{
-		ID: "send~1", Handler: "send", Schedule: schedule.At(time.UnixMilli(1767225600001)), Recover: RecoverRerun,
-		Misfire: Misfire{After: usualMisfireAfter}, Retry: Retry{Max: usualRetries}, Retention: usualRetention,
+		ID: "send~1", Handler: "send", Schedule: jobtype.Schedule(schedule.At(time.UnixMilli(1767225600001))), Recover: jobtype.RecoverRerun,
+		Misfire: jobtype.Misfire{After: usualMisfireAfter}, Retry: jobtype.Retry{Max: usualRetries}, Retention: usualRetention,
 	}, 1767225600000000)
 }
 
@@ -26,10 +28,10 @@ func usualTask() *Spec {
 func goldenTask() (*Spec, []byte) {
 	s := usualTask()
 	s.Expires, s.Ordered, s.Discard, s.KeyFire = true, true, true, 1767225500000000
-	s.Payload, s.Labels = RawJSON([]byte(`"a&b"`)), map[string]string{"a": "", "b": "é"}
+	s.Payload, s.Labels = PayloadOf(content.RawJSON([]byte(`"a&b"`))), map[string]string{"a": "", "b": "é"}
 	s.Queue, s.Priority, s.Retention, s.Timeout = "mail", -3, 24*time.Hour, time.Minute
-	s.Misfire.After, s.Recover, s.Retry = time.Hour, RecoverAuto, Retry{2, time.Second, time.Hour, 0.5}
-	s.Group, s.GroupLimit, s.GroupRate = "db", 1, Rate{5, time.Second}
+	s.Misfire.After, s.Recover, s.Retry = time.Hour, jobtype.RecoverAuto, jobtype.Retry{2, time.Second, time.Hour, 0.5}
+	s.Group, s.GroupLimit, s.GroupRate = "db", 1, jobtype.Rate{5, time.Second}
 	s.Deadline = time.Unix(1767225700, 7).UTC()
 	b, _ := hex.DecodeString("b1ff808082e288d2a30602ff086d61696c058080f89492a52780e0ba84bf03fb8080c58bc6d1010480a8d6b907bf8080c58bc6d1018080" +
 		"8080808080e07f0202610262ff04c3a9ff83af5fc8e5ad950d0eff046462020a80a8d6b9072261266222a508f490")
@@ -65,9 +67,9 @@ func TestCompactGolden(t *testing.T) {
 func TestCompactMatchesJSON(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	full, _ := goldenTask()
-	payloads := []Payload{{}, JSON(nil), JSON("<"), full.Payload}
+	payloads := []jobtype.Payload{{}, PayloadOf(content.JSON(nil)), PayloadOf(content.JSON("<")), full.Payload}
 	for _, text := range []string{"", "null", "{ }", "\xff\x00\n", `{"$base64":"AA=="}`} {
-		payloads = append(payloads, Bytes([]byte(text)))
+		payloads = append(payloads, PayloadOf(content.Bytes([]byte(text))))
 	}
 	for range 1000 {
 		spec := usualTask()
@@ -77,7 +79,7 @@ func TestCompactMatchesJSON(t *testing.T) {
 			}
 		}
 		if spec.Group == "" {
-			spec.GroupLimit, spec.GroupRate = 0, Rate{}
+			spec.GroupLimit, spec.GroupRate = 0, jobtype.Rate{}
 		}
 		spec.Expires, spec.Rev, spec.Payload = true, r.Uint64()>>r.IntN(64), payloads[r.IntN(len(payloads))]
 		text, _ := EncodeSpec(spec)
@@ -93,7 +95,7 @@ func TestOtherDefinitionsStayJSON(t *testing.T) {
 	for name, change := range map[string]func(*Spec){
 		"job":          func(s *Spec) { s.ID = "send" },
 		"handler":      func(s *Spec) { s.Handler = "other" },
-		"schedule":     func(s *Spec) { s.Schedule, s.Resolved = schedule.Manual(), schedule.Manual() },
+		"schedule":     func(s *Spec) { s.Schedule, s.Resolved = jobtype.Schedule(schedule.Manual()), schedule.Manual() },
 		"field":        func(s *Spec) { s.Keep = 1 },
 		"nested field": func(s *Spec) { s.Misfire.Limit = 1 },
 		"feature":      func(s *Spec) { s.Needs = []string{"literal-body"} },

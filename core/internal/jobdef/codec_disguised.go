@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Releases up to 0.6.0 store a definition in disguise, so that pods without one of its features leave
@@ -43,7 +44,7 @@ var errFieldsLost = errors.New("the job lost some fields when it was saved by an
 // rewritten the definition and dropped fields.
 func (v *specJSON) reveal() error {
 	if v.Timing != nil {
-		v.Schedule = v.Timing.Schedule
+		v.Schedule = jobtype.Schedule(v.Timing.Schedule)
 		v.ExcludedDates = v.Timing.ExcludedDates
 	}
 	var lost error
@@ -85,7 +86,7 @@ func (v *specJSON) revealNeeds() error {
 			return err
 		}
 		v.Needs = needs
-		if job := v.job(); !slices.Equal(job.Features(), needs) {
+		if job := Job(v.Job); !slices.Equal(job.Features(), needs) {
 			return errFieldsLost
 		}
 	}

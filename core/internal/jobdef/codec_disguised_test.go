@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -23,24 +25,24 @@ func TestDisguisedDefinitions(t *testing.T) {
 		disguised, plain string
 	}{
 		{
-			Job{ID: "a", DaysOff: []string{"de"}, Schedule: hourly.Excluding(off)},
+			Job{ID: "a", DaysOff: []string{"de"}, Schedule: jobtype.Schedule(hourly.Excluding(off))},
 			`{"rev":1,"off":["2026-12-25"],"id":"a","handler":"newer pods only","schedule":"every 1h","days_off":["de"],"newer":{}}`,
 			`{"rev":1,"off":["2026-12-25"],"id":"a","schedule":"every 1h","days_off":["de"]}`,
 		},
 		{ // without "newer", a migration by version 0.6.0 would miss the group
-			Job{ID: "a", Handler: "send", Schedule: hourly, Group: "db"},
+			Job{ID: "a", Handler: "send", Schedule: jobtype.Schedule(hourly), Group: "db"},
 			`{"rev":1,"id":"a","handler":"newer pods only","schedule":"every 1h","group":"db","newer":{"handler":"send"}}`,
 			`{"rev":1,"id":"a","handler":"send","schedule":"every 1h","group":"db","newer":{"handler":"send"}}`,
 		},
 		{
-			Job{ID: "a", Handler: "poll", Schedule: schedule.AfterCompletion(time.Minute).Excluding(off)},
+			Job{ID: "a", Handler: "poll", Schedule: jobtype.Schedule(schedule.AfterCompletion(time.Minute).Excluding(off))},
 			`{"rev":1,"off":["newer pods only"],"id":"a","handler":"newer pods only","schedule":"every 1s from 1970-01-01T00:00:00.777Z",` +
 				`"newer":{"handler":"newer pods only","newer":{"handler":"poll, newer pods only"}},` +
 				`"timing":{"schedule":"every 1m after completion","off":["2026-12-25"]}}`,
 			`{"rev":1,"off":["2026-12-25"],"id":"a","handler":"poll","schedule":"every 1m after completion"}`,
 		},
 		{ // without "needs_off", version 0.6.0 would run the job on the excluded date
-			Job{ID: "a", Handler: "send", Schedule: hourly.Excluding(off), Params: []Param{{Name: "n"}}},
+			Job{ID: "a", Handler: "send", Schedule: jobtype.Schedule(hourly.Excluding(off)), Params: []jobtype.Param{{Name: "n"}}},
 			`{"rev":1,"off":["needs params"],"id":"a","handler":"newer pods only","schedule":"every 1h","params":[{"name":"n"}],` +
 				`"newer":{"handler":"newer pods only","newer":{"handler":"send [needs params], newer pods only"}},` +
 				`"needs":["params"],"needs_off":["2026-12-25"]}`,
@@ -55,7 +57,7 @@ func TestDisguisedDefinitions(t *testing.T) {
 			if got, err := DecodeSpec([]byte(stored)); err != nil || !got.Defines(&c.job) {
 				t.Errorf("%s: decoded %+v, %v", stored, got, err)
 			}
-			if got := SalvageSpec(&storetype.Record{Spec: []byte(stored)}, 1).Schedule; got.String() != c.job.Schedule.String() {
+			if got := SalvageSpec(&storetype.Record{Spec: []byte(stored)}, 1).FireSchedule(); got.String() != c.job.FireSchedule().String() {
 				t.Errorf("%s: salvaged the schedule %s", stored, got)
 			}
 		}
@@ -77,8 +79,8 @@ func TestDisguisedTaskBecomesCompact(t *testing.T) {
 		start + `"group":"db","ordered":true,"newer":{"handler":"newer pods only","newer":{"handler":"send, newer pods only"}}}`: "db",
 	} {
 		task := NewSpec(Job{
-			ID: "send~1", Handler: "send", Payload: RawJSON([]byte(`{"to":"<ann>"}`)),
-			Schedule: schedule.At(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)), Group: group, Ordered: group != "",
+			ID: "send~1", Handler: "send", Payload: PayloadOf(content.RawJSON([]byte(`{"to":"<ann>"}`))),
+			Schedule: jobtype.Schedule(schedule.At(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))), Group: group, Ordered: group != "",
 		}, 7)
 		task.Expires = true
 		want, _ := EncodeCompact(task)

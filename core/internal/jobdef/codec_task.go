@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
 )
@@ -33,7 +34,7 @@ func (d *Decoder) Decode(rec *storetype.Record) (*Spec, error) {
 		spec.Rev = own.rev
 		spec.ID = own.id
 		spec.Payload = own.payload
-		spec.Schedule = own.schedule
+		spec.Schedule = jobtype.Schedule(own.schedule)
 		spec.Resolved = own.schedule
 		spec.size = len(b)
 		spec.upgrade()
@@ -61,7 +62,7 @@ type taskFields struct {
 	rev      uint64
 	id       string
 	handler  []byte
-	payload  Payload
+	payload  jobtype.Payload
 	schedule schedule.Schedule
 }
 

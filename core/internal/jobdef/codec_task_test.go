@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -17,11 +19,11 @@ func FuzzDecoder(f *testing.F) {
 	f.Add("y", []byte("null"), uint32(7), 3)
 	f.Add("z", []byte("1"), uint32(7), -1)
 	f.Fuzz(func(t *testing.T, id string, payload []byte, seconds uint32, priority int) {
-		first := Job{ID: "send~1", Handler: "send", Payload: JSON(1), Schedule: schedule.At(time.Unix(9, 0)), Retention: time.Hour}
+		first := Job{ID: "send~1", Handler: "send", Payload: PayloadOf(content.JSON(1)), Schedule: jobtype.Schedule(schedule.At(time.Unix(9, 0))), Retention: time.Hour}
 		second := first
 		second.ID = "send~" + id
-		second.Payload = Bytes(payload)
-		second.Schedule = schedule.At(time.Unix(int64(seconds)+1, 0))
+		second.Payload = PayloadOf(content.Bytes(payload))
+		second.Schedule = jobtype.Schedule(schedule.At(time.Unix(int64(seconds)+1, 0)))
 		second.Priority = priority
 		if priority < 0 {
 			second.Priority, second.Handler = 0, "other"

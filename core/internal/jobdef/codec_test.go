@@ -8,14 +8,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func goldenSpec() (*Spec, string) {
 	s := NewSpec(Job{
-		ID: "digest", Handler: "mail", Payload: RawJSON([]byte(`{"to":"<ann&bob>"}`)), Schedule: schedule.Every(5 * time.Second),
-		Overlap: OverlapQueue, Misfire: Misfire{Mode: MisfireAll, Limit: 3}, Timeout: 90 * time.Second,
+		ID: "digest", Handler: "mail", Payload: PayloadOf(content.RawJSON([]byte(`{"to":"<ann&bob>"}`))), Schedule: jobtype.Schedule(schedule.Every(5 * time.Second)),
+		Overlap: jobtype.OverlapQueue, Misfire: jobtype.Misfire{Mode: jobtype.MisfireAll, Limit: 3}, Timeout: 90 * time.Second,
 		NotBefore: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Revision: 4, Labels: map[string]string{"team": "ops"},
 	}, 7)
 	const text = `{"rev":7,"id":"digest","handler":"mail","payload":{"to":"<ann&bob>"},"schedule":"every 5s",` +
@@ -40,7 +42,7 @@ func TestSpecGolden(t *testing.T) {
 // TestSpecPayloads checks that both JSON and non-JSON payloads survive encoding and decoding.
 func TestSpecPayloads(t *testing.T) {
 	for _, payload := range []string{"", "\x00\xff", `{"a":[1,"<>&"]}`, `"\u2028"`, `{"$base64":"x"}`, "null x"} {
-		s := NewSpec(Job{ID: "j", Schedule: schedule.Every(time.Second), Payload: Bytes([]byte(payload))}, 1)
+		s := NewSpec(Job{ID: "j", Schedule: jobtype.Schedule(schedule.Every(time.Second)), Payload: PayloadOf(content.Bytes([]byte(payload)))}, 1)
 		b, err := EncodeSpec(s)
 		if err != nil {
 			t.Errorf("%q: %v", payload, err)
@@ -74,7 +76,7 @@ func TestSpecRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want ErrFormat", in, err)
 		}
 	}
-	if _, err := EncodeSpec(NewSpec(Job{ID: "a", Schedule: schedule.Every(time.Second), Payload: JSON(make(chan int))}, 1)); err == nil {
+	if _, err := EncodeSpec(NewSpec(Job{ID: "a", Schedule: jobtype.Schedule(schedule.Every(time.Second)), Payload: PayloadOf(content.JSON(make(chan int)))}, 1)); err == nil {
 		t.Error("a payload that cannot be encoded was encoded")
 	}
 }
@@ -82,13 +84,13 @@ func TestSpecRefused(t *testing.T) {
 // TestManualIsStored checks that a manual schedule is stored as a one-off at the maximum fire time,
 // and is decoded as a manual schedule again.
 func TestManualIsStored(t *testing.T) {
-	s := NewSpec(Job{ID: "j", Schedule: schedule.Manual()}, 1)
+	s := NewSpec(Job{ID: "j", Schedule: jobtype.Schedule(schedule.Manual())}, 1)
 	b, err := EncodeSpec(s)
 	if want := `{"rev":1,"id":"j","schedule":"at 9999-12-31T23:59:59.999Z"}`; err != nil || string(b) != want {
 		t.Errorf("%s, %v, want %s", b, err, want)
 	}
 	got, err := DecodeSpec(b)
-	if err != nil || got.Schedule != schedule.Manual() || !got.Equal(&s.Job) {
+	if err != nil || got.FireSchedule() != schedule.Manual() || !got.Equal(&s.Job) {
 		t.Errorf("it is read as %v, %v", got, err)
 	}
 	if text, err := json.Marshal(got.Job); err != nil || string(text) != `{"id":"j","schedule":"manual"}` {
@@ -103,7 +105,7 @@ func TestExcludedDatesAreStored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := NewSpec(Job{ID: "j", DaysOff: []string{"de"}, Schedule: schedule.Every(time.Hour).Excluding(off)}, 1)
+	s := NewSpec(Job{ID: "j", DaysOff: []string{"de"}, Schedule: jobtype.Schedule(schedule.Every(time.Hour).Excluding(off))}, 1)
 	b, err := EncodeSpec(s)
 	if err != nil || !strings.Contains(string(b), `"off":["2026-12-24/2026-12-26","2027-01-01"]`) {
 		t.Errorf("stored as %s, %v", b, err)
@@ -126,14 +128,14 @@ func TestHashRangeWrapsAround(t *testing.T) {
 	hours := map[int]int{}
 	for i := range 200 {
 		id := "job-" + string(rune('a'+i%26)) + string(rune('a'+i/26))
-		job := Job{ID: id, Schedule: schedule.Cron("0 H(22-2) * * *", "UTC")}
+		job := Job{ID: id, Schedule: jobtype.Schedule(schedule.Cron("0 H(22-2) * * *", "UTC"))}
 		if err := job.Validate(); err != nil {
 			t.Fatal(err)
 		}
-		fire := job.Schedule.For(id).Next(time.Unix(0, 0))
+		fire := job.FireSchedule().For(id).Next(time.Unix(0, 0))
 		hours[fire.Hour()]++
 		data, err := json.Marshal(job)
-		if err != nil || strings.Contains(string(data), "H(") || !strings.Contains(string(data), job.Schedule.For(id).String()) {
+		if err != nil || strings.Contains(string(data), "H(") || !strings.Contains(string(data), job.FireSchedule().For(id).String()) {
 			t.Fatalf("%s is stored as %s, %v", id, data, err)
 		}
 	}
@@ -165,14 +167,14 @@ func TestStoredLegacyScheduleStillFires(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
-		if err := stored.Validate(); err != nil || stored.Next(1) == 0 || stored.Schedule.Words() == "" {
+		if err := stored.Validate(); err != nil || stored.Next(1) == 0 || stored.FireSchedule().Words() == "" {
 			t.Errorf("stored schedule %s stopped firing: %v", text, err)
 		}
 		again, err := EncodeSpec(stored)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
-		if back, err := DecodeSpec(again); err != nil || back.Schedule != stored.Schedule {
+		if back, err := DecodeSpec(again); err != nil || back.FireSchedule() != stored.FireSchedule() {
 			t.Errorf("%s came back as %v, %v", text, back, err)
 		}
 	}

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// AllPods is the value of [Job.EveryPod] that selects pods regardless of their labels.
+// AllPods is the value of [jobtype.Job.EveryPod] that selects pods regardless of their labels.
 const AllPods = "all"
 
-// podLabels parses [Job.EveryPod] into the labels that a pod must have. It returns an empty map for
+// podLabels parses [jobtype.Job.EveryPod] into the labels that a pod must have. It returns an empty map for
 // AllPods.
 func podLabels(text string) (map[string]string, error) {
 	if strings.TrimSpace(text) == AllPods {
@@ -32,7 +33,7 @@ func podLabels(text string) (map[string]string, error) {
 	return labels, nil
 }
 
-// everyPod validates [Job.EveryPod] and rejects policies that cannot be combined with it.
+// everyPod validates [jobtype.Job.EveryPod] and rejects policies that cannot be combined with it.
 func (c *jobValidator) everyPod(job *Job) {
 	if job.EveryPod == "" {
 		return
@@ -46,8 +47,8 @@ func (c *jobValidator) everyPod(job *Job) {
 		why   string
 	}{
 		{"group", job.Group != "", "a slot in a concurrency group covers only one run"},
-		{"recover", job.Recover == RecoverRerun, "one pod cannot take over another pod's run"},
-		{"overlap", job.Overlap != OverlapSkip && job.Overlap != OverlapAllow, "only the policies skip and allow are supported"},
+		{"recover", job.Recover == jobtype.RecoverRerun, "one pod cannot take over another pod's run"},
+		{"overlap", job.Overlap != jobtype.OverlapSkip && job.Overlap != jobtype.OverlapAllow, "only the policies skip and allow are supported"},
 	} {
 		if f.given {
 			c.Field(f.name, "this field cannot be combined with every_pod: "+f.why, "remove it")
@@ -55,7 +56,7 @@ func (c *jobValidator) everyPod(job *Job) {
 	}
 }
 
-// MatchesPod reports whether a pod with the given labels satisfies [Job.EveryPod].
+// MatchesPod reports whether a pod with the given labels satisfies [jobtype.Job.EveryPod].
 func (j *Job) MatchesPod(pod map[string]string) bool {
 	if j.EveryPod == "" {
 		return true

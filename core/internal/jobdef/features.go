@@ -22,7 +22,7 @@ type feature struct {
 //
 //nolint:gochecknoglobals // constant table
 var features = withFieldFeatures([]feature{
-	{name: "interval-zone", jobsOnly: true, used: func(j *Job) bool { return j.Schedule.IntervalDependsOnZone() }},
+	{name: "interval-zone", jobsOnly: true, used: func(j *Job) bool { return j.FireSchedule().IntervalDependsOnZone() }},
 
 	{name: "http-secrets-in", handler: httpHandler, used: payloadHas("secrets_in")},
 	{name: "exec-secrets-in", handler: execHandler, used: payloadHas("secrets_in")},
@@ -41,7 +41,7 @@ const (
 )
 
 func payloadHas(field string) func(*Job) bool {
-	return func(j *Job) bool { return j.Payload.hasField(field) }
+	return func(j *Job) bool { return j.content().HasField(field) }
 }
 
 func (f *feature) appliesTo(handler string) bool { return f.handler == "" || f.handler == handler }
@@ -61,9 +61,9 @@ func SupportedFeatures() (names []string) {
 // Features returns the sorted names of the features that the job uses. For an upgraded payload,
 // the stored form counts, because that is what other pods read.
 func (j *Job) Features() (names []string) {
-	if old := j.Payload.stored; old != nil {
+	if old := j.content().Stored; old != nil {
 		j = new(*j)
-		j.Payload = *old
+		*j.content() = *old
 	}
 	for _, f := range features {
 		if f.usedBy(j) {

@@ -1,12 +1,16 @@
 package jobdef
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/belfry-io/belfry/core/internal/content"
+)
 
 // BenchmarkEncodeTask measures the two encodings of a new task, and the part of each that lists the
 // task's features.
 func BenchmarkEncodeTask(b *testing.B) {
 	task := usualTask()
-	task.Payload = RawJSON([]byte(`{"user":42}`))
+	task.Payload = PayloadOf(content.RawJSON([]byte(`{"user":42}`)))
 	b.Run("compact", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {

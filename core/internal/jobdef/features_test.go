@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -32,7 +34,7 @@ func TestFeaturesInPayloads(t *testing.T) {
 		{"http", `literal_body\`, ""},
 		{"mine", `{"literal_body":"x"}`, ""},
 	} {
-		job := Job{Handler: c.handler, Payload: Bytes([]byte(c.payload))}
+		job := Job{Handler: c.handler, Payload: PayloadOf(content.Bytes([]byte(c.payload)))}
 		if got := strings.Join(job.Features(), " "); got != c.want {
 			t.Errorf("%s %s needs %q, want %q", c.handler, c.payload, got, c.want)
 		}
@@ -48,13 +50,13 @@ func TestListedFeatures(t *testing.T) {
 	}
 	hourly, once := schedule.Every(time.Hour), schedule.At(time.Unix(9, 0))
 	for _, job := range []Job{
-		{ID: "http", Schedule: schedule.Manual()},
-		{ID: "calendar", Handler: "http", Schedule: hourly.Excluding(off)},
-		{ID: "union", Handler: "http", Schedule: schedule.Union(hourly, schedule.Cron("5 9 * * *", "UTC")).Excluding(off)},
-		{ID: "http~plain", Handler: "http", Schedule: once},
-		{ID: "http~ordered", Handler: "http", Schedule: once, Group: "g", Ordered: true},
+		{ID: "http", Schedule: jobtype.Schedule(schedule.Manual())},
+		{ID: "calendar", Handler: "http", Schedule: jobtype.Schedule(hourly.Excluding(off))},
+		{ID: "union", Handler: "http", Schedule: jobtype.Schedule(schedule.Union(hourly, schedule.Cron("5 9 * * *", "UTC")).Excluding(off))},
+		{ID: "http~plain", Handler: "http", Schedule: jobtype.Schedule(once)},
+		{ID: "http~ordered", Handler: "http", Schedule: jobtype.Schedule(once), Group: "g", Ordered: true},
 	} {
-		job.Payload = RawJSON([]byte(`{"secrets_in":[]}`))
+		job.Payload = PayloadOf(content.RawJSON([]byte(`{"secrets_in":[]}`)))
 		stored, err := EncodeSpec(NewSpec(job, 1))
 		if err != nil {
 			t.Fatal(err)

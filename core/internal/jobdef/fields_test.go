@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/jobfield"
 	"github.com/belfry-io/belfry/internal/testutil/fieldtest"
 )
@@ -24,7 +25,7 @@ func TestFieldsNeedTheirFeatures(t *testing.T) {
 			t.Errorf("a job with %s needs %q, want %q", field.Name, got, want)
 		}
 	}
-	if got := (&Job{Params: []Param{}}).Features(); got != nil {
+	if got := (&Job{Params: []jobtype.Param{}}).Features(); got != nil {
 		t.Errorf("an empty list needs %q", got)
 	}
 }

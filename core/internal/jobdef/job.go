@@ -2,54 +2,28 @@ package jobdef
 
 import (
 	"bytes"
-	"encoding/json"
-	"time"
+	jsonv2 "encoding/json/v2"
 
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
-// A Job specifies what to run and when. It has the fields of core.Job, which documents them. The
-// JSON names are part of the stored format.
-type Job struct {
-	ID             string            `json:"id"`
-	Handler        string            `json:"handler,omitempty"`
-	Payload        Payload           `json:"payload,omitzero"`
-	Schedule       schedule.Schedule `json:"schedule"`
-	Overlap        Overlap           `json:"overlap,omitempty"`
-	Misfire        Misfire           `json:"misfire,omitzero"`
-	Recover        Recover           `json:"recover,omitempty"`
-	Disconnect     Disconnect        `json:"disconnect,omitempty"`
-	Claim          Claim             `json:"claim,omitempty"`
-	Retry          Retry             `json:"retry,omitzero"`
-	Timeout        time.Duration     `json:"timeout,omitempty"`
-	Jitter         time.Duration     `json:"jitter,omitempty"`
-	Priority       int               `json:"priority,omitempty"`
-	Group          string            `json:"group,omitempty"`
-	GroupLimit     int               `json:"group_limit,omitempty"`
-	GroupRate      Rate              `json:"group_rate,omitzero"`
-	OnSuccess      []string          `json:"on_success,omitempty"`
-	OnFailure      []string          `json:"on_failure,omitempty"`
-	OnEnd          []string          `json:"on_end,omitempty"`
-	Requires       []string          `json:"requires,omitempty"`
-	RequiresWithin time.Duration     `json:"requires_within,omitempty"`
-	EveryPod       string            `json:"every_pod,omitempty"`
-	DaysOff        []string          `json:"days_off,omitempty"`
-	NotBefore      time.Time         `json:"not_before,omitzero"`
-	NotAfter       time.Time         `json:"not_after,omitzero"`
-	MaxRuns        int               `json:"max_runs,omitempty"`
-	Revision       uint64            `json:"revision,omitempty"`
-	Keep           int               `json:"keep,omitempty"`
-	Retention      time.Duration     `json:"retention,omitempty"`
-	Queue          string            `json:"queue,omitempty"`
-	Labels         map[string]string `json:"labels,omitempty"`
-	Description    string            `json:"description,omitempty"`
-	Runbook        string            `json:"runbook,omitempty"`
-	Params         []Param           `json:"params,omitempty"`
-	Ordered        bool              `json:"ordered,omitempty"`
-	Discard        bool              `json:"discard,omitempty"`
-	Deadline       time.Time         `json:"deadline,omitzero"`
-}
+// A Job is a job's definition with the methods that the engine needs.
+type Job jobtype.Job
+
+// FireSchedule returns the job's schedule with the methods that the engine needs.
+func (j *Job) FireSchedule() schedule.Schedule { return schedule.Schedule(j.Schedule) }
+
+// content returns the parts of the job's payload.
+func (j *Job) content() *content.Payload { return ContentOf(&j.Payload) }
+
+// ContentOf returns the parts of a payload.
+func ContentOf(p *jobtype.Payload) *content.Payload { return (*content.Opaque)(p).Open() }
+
+// PayloadOf is the inverse of [ContentOf].
+func PayloadOf(p content.Payload) jobtype.Payload { return jobtype.Payload(p.Opaque()) }
 
 // HandlerName returns the name of the job's handler, which defaults to the job's ID.
 func (j *Job) HandlerName() string {
@@ -67,57 +41,30 @@ func (j *Job) QueueName() string {
 	return j.Queue
 }
 
-// DefaultQueue is the queue used when [Job.Queue] or core.Options.Queues is empty.
+// DefaultQueue is the queue used when [jobtype.Job.Queue] or core.Options.Queues is empty.
 const DefaultQueue = "default"
 
-// plainJob is Job without its methods.
-type plainJob Job
-
-// JobJSON is the JSON representation of a Job, with durations as strings such as "1m30s". The outer
-// fields shadow the embedded fields.
-type JobJSON struct {
-	plainJob
-	Timeout   format.DurationText `json:"timeout,omitempty"`
-	Jitter    format.DurationText `json:"jitter,omitempty"`
-	Retention format.DurationText `json:"retention,omitempty"`
-
-	RequiresWithin format.DurationText `json:"requires_within,omitempty"`
-}
-
-func (v *JobJSON) job() Job {
-	j := Job(v.plainJob)
-	j.Timeout = time.Duration(v.Timeout)
-	j.Jitter = time.Duration(v.Jitter)
-	j.Retention = time.Duration(v.Retention)
-	j.RequiresWithin = time.Duration(v.RequiresWithin)
-	return j
-}
-
-// ToJSON returns the job's JSON representation, with the schedule in its stored format.
-func (j *Job) ToJSON() JobJSON {
-	plain := plainJob(*j)
-	plain.Schedule = plain.Schedule.ForStore(j.ID)
-	return JobJSON{
-		plainJob:  plain,
-		Timeout:   format.DurationText(j.Timeout),
-		Jitter:    format.DurationText(j.Jitter),
-		Retention: format.DurationText(j.Retention),
-
-		RequiresWithin: format.DurationText(j.RequiresWithin),
-	}
+// ForJSON returns the job's fields with the schedule in its stored format. Encode them with the option
+// [format.DurationsAsText].
+func (j *Job) ForJSON() jobtype.Job {
+	fields := jobtype.Job(*j)
+	fields.Schedule = jobtype.Schedule(j.FireSchedule().ForStore(j.ID))
+	return fields
 }
 
 // MarshalJSON encodes the job in the job file format. It omits fields that have their default
 // value.
-func (j Job) MarshalJSON() ([]byte, error) { return json.Marshal(j.ToJSON()) }
+func (j Job) MarshalJSON() ([]byte, error) {
+	return jsonv2.Marshal(new(j.ForJSON()), format.DurationsAsText)
+}
 
 // UnmarshalJSON decodes the format written by MarshalJSON. It does not validate the job.
 func (j *Job) UnmarshalJSON(b []byte) error {
-	var v JobJSON
-	if err := json.Unmarshal(b, &v); err != nil {
+	var fields jobtype.Job
+	if err := jsonv2.Unmarshal(b, &fields, format.DurationsAsText); err != nil {
 		return err
 	}
-	*j = v.job()
+	*j = Job(fields)
 	return nil
 }
 
@@ -125,13 +72,13 @@ func (j *Job) UnmarshalJSON(b []byte) error {
 // dates.
 func (j *Job) Equal(other *Job) bool {
 	own := *j
-	if bytes.Equal(j.Payload.data, other.Payload.data) && j.Payload.err == nil {
+	if bytes.Equal(j.content().Data, other.content().Data) && j.content().Err == nil {
 		own.Payload = other.Payload // the same bytes have two encodings; see Payload.rewritable
 	}
 	a, errA := own.MarshalJSON()
 	b, errB := other.MarshalJSON()
 	sameJSON := errA == nil && errB == nil && bytes.Equal(a, b)
-	return sameJSON && j.Schedule.Exclusions() == other.Schedule.Exclusions()
+	return sameJSON && j.FireSchedule().Exclusions() == other.FireSchedule().Exclusions()
 }
 
 // ConcurrencyLimit returns the job's limit on concurrent runs in its group. The default is 1,

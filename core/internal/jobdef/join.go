@@ -10,10 +10,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/validate"
 )
 
-// MaxRequiredJobs is the maximum length of [Job.Requires].
+// MaxRequiredJobs is the maximum length of [jobtype.Job.Requires].
 const MaxRequiredJobs = 16
 
-// RequiredJob returns the entry of [Job.Requires] that covers an upstream job, or "" if there is
+// RequiredJob returns the entry of [jobtype.Job.Requires] that covers an upstream job, or "" if there is
 // none. A job that core.Scheduler.RunWith has created counts as its original.
 func (j *Job) RequiredJob(upstream string) string {
 	original, _, _ := strings.Cut(upstream, RunOfInfix+keyspace.TaskMark)
@@ -23,7 +23,7 @@ func (j *Job) RequiredJob(upstream string) string {
 	return ""
 }
 
-// join validates [Job.Requires] and [Job.RequiresWithin].
+// join validates [jobtype.Job.Requires] and [jobtype.Job.RequiresWithin].
 func (c *jobValidator) join(job *Job) {
 	c.Between("requires_within", job.RequiresWithin, 0, validate.MaxDuration)
 	if len(job.Requires) == 0 {
@@ -47,7 +47,7 @@ func (c *jobValidator) join(job *Job) {
 			c.Field("requires", fmt.Sprintf("%q is listed twice", id), "list each job once")
 		}
 	}
-	if job.Schedule != schedule.Manual() && !job.Schedule.Malformed() {
+	if job.FireSchedule() != schedule.Manual() && !job.FireSchedule().Malformed() {
 		c.Field("requires", "a job with this field starts when its upstream jobs have succeeded, so it cannot have fire times of its own",
 			`set the schedule to "manual", and schedule the upstream jobs instead`)
 	}

@@ -3,7 +3,7 @@ package jobdef
 import (
 	"strings"
 
-	"github.com/belfry-io/belfry/internal/base/notifykey"
+	"github.com/belfry-io/belfry/core/admintype"
 )
 
 const (
@@ -43,7 +43,7 @@ func (j *Job) NeedsWorker() bool {
 // IsNotification reports whether the job is a one-off job that passes a notification to a handler. An
 // edit can give it a group or target pods, and pods then treat it like any other job.
 func (j *Job) IsNotification() bool {
-	return j.Schedule.Fixed() != 0 && strings.HasPrefix(j.ID, notifierID+":") && j.Group == "" && j.EveryPod == "" && !j.IsTask()
+	return j.FireSchedule().Fixed() != 0 && strings.HasPrefix(j.ID, notifierID+":") && j.Group == "" && j.EveryPod == "" && !j.IsTask()
 }
 
 // A Receiver identifies the destination of a delivery. Name is empty if the stored delivery lacks the label.
@@ -51,5 +51,5 @@ type Receiver struct{ Handler, Name string }
 
 // Receiver returns the destination of a job for which [Job.IsNotification] is true.
 func (j *Job) Receiver() Receiver {
-	return Receiver{Handler: j.HandlerName(), Name: j.Labels[notifykey.ReceiverLabel]}
+	return Receiver{Handler: j.HandlerName(), Name: j.Labels[admintype.ReceiverLabel]}
 }

@@ -40,7 +40,7 @@ func (j *Job) Enqueued() bool {
 // WaitsInLane reports whether the job is a task that pods claim only from its lane (R28). An edit
 // can give a task fields that a lane does not support, and pods then treat it like any other job.
 func (j *Job) WaitsInLane() bool {
-	return j.Schedule.Fixed() != 0 && j.Enqueued() && j.Jitter == 0 && j.EveryPod == ""
+	return j.FireSchedule().Fixed() != 0 && j.Enqueued() && j.Jitter == 0 && j.EveryPod == ""
 }
 
 // AtLeastOnceTask reports whether the job is a task that should run again rather than be skipped
@@ -53,11 +53,11 @@ func (s *Spec) AtLeastOnceTask() bool {
 // caller's latency and clock skew.
 const LateOneOff = clock.Minute
 
-// MinRetention is the smallest [Job.Retention]. A record must outlast [LateOneOff], because putting the
+// MinRetention is the smallest [jobtype.Job.Retention]. A record must outlast [LateOneOff], because putting the
 // job again within that time would otherwise repeat its run.
 const MinRetention = LateOneOff
 
-// OneOffRetention is the default of [Job.Retention], and its minimum for a job that failed.
+// OneOffRetention is the default of [jobtype.Job.Retention], and its minimum for a job that failed.
 const OneOffRetention = 7 * clock.Day
 
 // OneOff returns the only fire time of a one-off job, and 0 for any other job.

@@ -14,29 +14,21 @@ import (
 	"unicode/utf8"
 
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// A Param has the fields of core.Param, which documents them. The JSON names are part of the stored
-// format.
-type Param struct {
-	Name     string   `json:"name"`
-	Help     string   `json:"help,omitempty"`
-	Type     string   `json:"type,omitempty"`
-	Choices  []string `json:"choices,omitempty"`
-	Pattern  string   `json:"pattern,omitempty"`
-	Default  string   `json:"default,omitempty"`
-	Required bool     `json:"required,omitempty"`
-}
+// A param is a parameter with the methods that the engine needs.
+type param jobtype.Param
 
-// Types of parameters.
-const (
-	ParamText    = "text"
-	ParamInteger = "integer"
-	ParamBoolean = "boolean"
-	ParamDate    = "date"
-	ParamChoice  = "choice"
-)
+// CloneParams returns a deep copy, so that an edit cannot change the definition that it is compared with.
+func CloneParams(params []jobtype.Param) []jobtype.Param {
+	params = slices.Clone(params)
+	for i := range params {
+		params[i].Choices = slices.Clone(params[i].Choices)
+	}
+	return params
+}
 
 // Limits of parameters. The sizes are in bytes.
 const (
@@ -53,37 +45,16 @@ const (
 var paramName = regexp.MustCompile(`^[a-z][a-z0-9_]{0,39}$`)
 
 // defaultValue returns the value for a run that does not set the parameter.
-func (p *Param) defaultValue() string {
-	if p.Type == ParamBoolean && !p.Required {
+func (p *param) defaultValue() string {
+	if p.Type == jobtype.ParamBoolean && !p.Required {
 		return cmp.Or(p.Default, "false")
 	}
 	return p.Default
 }
 
-// Allowed describes the values that the parameter accepts, as a noun phrase.
-func (p *Param) Allowed() string {
-	var text string
-	switch p.Type {
-	case ParamInteger:
-		text = "a whole number such as 42"
-	case ParamBoolean:
-		text = "true or false"
-	case ParamDate:
-		text = "a date such as 2026-01-31"
-	case ParamChoice:
-		text = "one of " + strings.Join(p.Choices, ", ")
-	default:
-		text = "one line of text"
-	}
-	if p.Pattern != "" {
-		text += ` that matches "` + p.Pattern + `"`
-	}
-	return text
-}
-
 // check returns an error for the given field unless the parameter accepts value. A value is never
 // normalized, so that it reaches the handler exactly as the user wrote it.
-func (p *Param) check(field, value string) error {
+func (p *param) check(field, value string) error {
 	var problem string
 	remedy := p.advice()
 	switch {
@@ -97,12 +68,12 @@ func (p *Param) check(field, value string) error {
 		problem, remedy = fmt.Sprintf("%q starts or ends with a space or an invisible character", value), "remove that character, which may have been pasted with the value"
 	case !isOneLine(value):
 		problem = "the value has a line break, a control character or invalid UTF-8"
-	case p.Type == ParamInteger && overflows(value):
+	case p.Type == jobtype.ParamInteger && overflows(value):
 		problem = "the number is out of range"
 		remedy = fmt.Sprintf("use %d to %d", int64(math.MinInt64), int64(math.MaxInt64))
 	case !p.hasType(value) || !p.matches(value):
 		problem = fmt.Sprintf("%q is not allowed", value)
-	case cmp.Or(p.Type, ParamText) == ParamText && strings.HasPrefix(value, "-"):
+	case cmp.Or(p.Type, jobtype.ParamText) == jobtype.ParamText && strings.HasPrefix(value, "-"):
 		problem, remedy = `the text starts with "-", so a program could take it for an option`, "start it with another character"
 	default:
 		return nil
@@ -111,16 +82,16 @@ func (p *Param) check(field, value string) error {
 }
 
 // advice returns the remedy for an invalid value. Few users can read a pattern, so the help precedes it.
-func (p *Param) advice() string {
+func (p *param) advice() string {
 	help := strings.TrimSuffix(strings.Join(strings.Fields(p.Help), " "), ".")
 	if help == "" || p.Pattern == "" {
-		return "use " + p.Allowed()
+		return "use " + jobtype.Param(*p).Allowed()
 	}
-	return help + ". Use " + p.Allowed()
+	return help + ". Use " + jobtype.Param(*p).Allowed()
 }
 
 // failsForPadding reports whether value is invalid only because of blank characters at its ends.
-func (p *Param) failsForPadding(value string) bool {
+func (p *param) failsForPadding(value string) bool {
 	trimmed := strings.TrimFunc(value, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
 	fits := func(text string) bool { return isOneLine(text) && p.hasType(text) && p.matches(text) }
 	return trimmed != value && trimmed != "" && fits(trimmed) && !fits(value)
@@ -138,24 +109,24 @@ func overflows(number string) bool {
 	return errors.Is(err, strconv.ErrRange)
 }
 
-func (p *Param) hasType(value string) bool {
+func (p *param) hasType(value string) bool {
 	switch p.Type {
-	case ParamInteger: // a leading zero means octal to many programs, and is invalid in JSON
+	case jobtype.ParamInteger: // a leading zero means octal to many programs, and is invalid in JSON
 		n, err := strconv.ParseInt(value, 10, 64)
 		return err == nil && strconv.FormatInt(n, 10) == value
-	case ParamBoolean:
+	case jobtype.ParamBoolean:
 		return value == "true" || value == "false"
-	case ParamDate:
+	case jobtype.ParamDate:
 		_, err := time.Parse(time.DateOnly, value)
 		return err == nil
-	case ParamChoice:
+	case jobtype.ParamChoice:
 		return slices.Contains(p.Choices, value)
 	}
 	return true
 }
 
 // matches reports whether the whole value matches the pattern, if there is one.
-func (p *Param) matches(value string) bool {
+func (p *param) matches(value string) bool {
 	if p.Pattern == "" {
 		return true
 	}
@@ -180,9 +151,9 @@ func (c *jobValidator) params(job *Job) {
 		return
 	}
 
-	startsByItself := job.Schedule != schedule.Manual() || len(job.Requires) > 0
+	startsByItself := job.FireSchedule() != schedule.Manual() || len(job.Requires) > 0
 	for i := range job.Params {
-		p := &job.Params[i]
+		p := (*param)(&job.Params[i])
 		field := "params." + strconv.Itoa(i)
 		c.param(field, p)
 		if job.param(p.Name) != p {
@@ -193,16 +164,16 @@ func (c *jobValidator) params(job *Job) {
 				`set a default, or use the schedule "manual" without requires`)
 		}
 	}
-	c.Add(job.DefaultValues().checkSize())
+	c.Add(checkSize(job.DefaultValues()))
 }
 
-func (c *jobValidator) param(field string, p *Param) {
+func (c *jobValidator) param(field string, p *param) {
 	before := len(c.Errors)
 	if !paramName.MatchString(p.Name) {
 		c.Field(field+".name", fmt.Sprintf("%.50q is not a valid name", p.Name), "use up to 40 lowercase letters, digits and underscores, starting with a letter")
 	}
 	c.prose(field+".help", p.Help, maxHelp)
-	if !slices.Contains([]string{"", ParamText, ParamInteger, ParamBoolean, ParamDate, ParamChoice}, p.Type) {
+	if !slices.Contains([]string{"", jobtype.ParamText, jobtype.ParamInteger, jobtype.ParamBoolean, jobtype.ParamDate, jobtype.ParamChoice}, p.Type) {
 		c.Field(field+".type", fmt.Sprintf("%.50q is not a type", p.Type), "use text, integer, boolean, date or choice")
 	}
 	c.choices(field+".choices", p)
@@ -212,22 +183,22 @@ func (c *jobValidator) param(field string, p *Param) {
 	}
 }
 
-func (c *jobValidator) choices(field string, p *Param) {
+func (c *jobValidator) choices(field string, p *param) {
 	invalid := func(choice string) bool { return choice == "" || len(choice) > maxChoice || !isOneLine(choice) }
 	switch {
-	case p.Type != ParamChoice && len(p.Choices) > 0:
+	case p.Type != jobtype.ParamChoice && len(p.Choices) > 0:
 		c.Field(field, "only the type choice has choices", "set the type to choice, or remove the list")
-	case p.Type == ParamChoice && len(p.Choices) == 0, len(p.Choices) > maxChoices:
+	case p.Type == jobtype.ParamChoice && len(p.Choices) == 0, len(p.Choices) > maxChoices:
 		c.Field(field, fmt.Sprintf("the list has %d entries", len(p.Choices)), fmt.Sprintf("list 1 to %d", maxChoices))
 	case slices.ContainsFunc(p.Choices, invalid):
 		c.Field(field, "a choice is empty, too long or has a control character", fmt.Sprintf("use one line of at most %d bytes", maxChoice))
 	}
 }
 
-func (c *jobValidator) pattern(field string, p *Param) {
+func (c *jobValidator) pattern(field string, p *param) {
 	switch {
 	case p.Pattern == "":
-	case p.Type == ParamChoice || p.Type == ParamBoolean:
+	case p.Type == jobtype.ParamChoice || p.Type == jobtype.ParamBoolean:
 		c.Field(field, "the type "+p.Type+" already lists its values", "remove the pattern")
 	case len(p.Pattern) > maxPattern || !isOneLine(p.Pattern):
 		c.Field(field, "the pattern is too long or has a control character", fmt.Sprintf("use one line of at most %d bytes", maxPattern))
@@ -239,10 +210,10 @@ func (c *jobValidator) pattern(field string, p *Param) {
 }
 
 // param returns the first parameter with the given name, or nil.
-func (j *Job) param(name string) *Param {
+func (j *Job) param(name string) *param {
 	for i := range j.Params {
 		if j.Params[i].Name == name {
-			return &j.Params[i]
+			return (*param)(&j.Params[i])
 		}
 	}
 	return nil

@@ -3,11 +3,13 @@ package jobdef
 import (
 	"bytes"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -18,12 +20,12 @@ func SalvageSpec(record *storetype.Record, rev uint64) *Spec {
 	_ = json.Unmarshal(record.Spec, &fields)
 	var v specJSON
 	for name, value := range fields {
-		_ = json.Unmarshal(format.MarshalPlain(map[string]json.RawMessage{name: value}), &v)
+		_ = v.decode(format.MarshalPlain(map[string]json.RawMessage{name: value}))
 	}
 	v.Handler = revealHandler(v.Handler, v.Newer)
-	job := v.job()
+	job := Job(v.Job)
 	job.ID = strings.TrimPrefix(record.Key, keyspace.JobPrefix)
-	job.Schedule = schedule.Unsupported(revealScheduleText(fields))
+	job.Schedule = jobtype.Schedule(schedule.Unsupported(revealScheduleText(fields)))
 	return newSpec(&job, rev)
 }
 
@@ -79,7 +81,7 @@ func DecodeOrdered(rec *storetype.Record) *Spec {
 		return nil
 	}
 	var v specJSON
-	if json.Unmarshal(b, &v) != nil || v.Format > specFormat || !v.Ordered {
+	if v.decode(b) != nil || v.Format > specFormat || !v.Ordered {
 		return nil
 	}
 	spec, _ := v.spec(len(b))
@@ -91,9 +93,7 @@ func DecodeOrdered(rec *storetype.Record) *Spec {
 // would only remove the list, and so expose the job to pods that cannot run it.
 func RepeatsUnsupported(stored []byte, job *Job) bool {
 	var v specJSON
-	decoder := json.NewDecoder(bytes.NewReader(stored))
-	decoder.DisallowUnknownFields()
-	if decoder.Decode(&v) != nil || CheckFeatures(v.Needs) == nil {
+	if jsonv2.Unmarshal(stored, &v, format.DurationsAsText, jsonv2.RejectUnknownMembers(true)) != nil || CheckFeatures(v.Needs) == nil {
 		return false
 	}
 	spec, err := v.spec(len(stored))

@@ -7,10 +7,11 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestRetryJitterCanBeSwitchedOff(t *testing.T) {
-	spec := Spec{ID: "exact", Schedule: schedule.Manual()}
+	spec := Spec{ID: "exact", Schedule: jobtype.Schedule(schedule.Manual())}
 	spec.Retry.Jitter = -1
 	if err := spec.ValidateStored(); err != nil {
 		t.Error(err)

@@ -11,7 +11,7 @@ import (
 
 // mayUseSecrets cheaply rules out most payloads for package secretref.
 func (j *Job) mayUseSecrets() bool {
-	return secretref.Applies(j.HandlerName()) && j.Payload.mayHaveField("secrets", "literal_")
+	return secretref.Applies(j.HandlerName()) && j.content().MayHaveField("secrets", "literal_")
 }
 
 // CheckSecrets returns an error if the payload of a built-in handler does not state where its secrets go.
@@ -19,7 +19,7 @@ func (j *Job) CheckSecrets() error {
 	if !j.mayUseSecrets() {
 		return nil
 	}
-	if p := secretref.Check(j.HandlerName(), j.Payload.data); p != nil {
+	if p := secretref.Check(j.HandlerName(), j.content().Data); p != nil {
 		return &storetype.FieldError{Field: "payload." + p.Field, Problem: p.Problem, Remedy: p.Remedy}
 	}
 	return nil
@@ -31,26 +31,26 @@ func (j *Job) UpgradePayload() bool {
 	if !j.mayUseSecrets() {
 		return false
 	}
-	data, changed := secretref.Upgrade(j.HandlerName(), j.Payload.data)
+	data, changed := secretref.Upgrade(j.HandlerName(), j.content().Data)
 	if changed {
-		j.Payload.data = data
+		j.content().Data = data
 	}
 	return changed
 }
 
 // upgrade upgrades the payload of a spec that has just been decoded, and remembers the stored one.
 func (s *Spec) upgrade() {
-	if stored := s.Payload; s.UpgradePayload() {
-		s.Payload.stored = new(stored)
+	if stored := *s.content(); s.UpgradePayload() {
+		s.content().Stored = new(stored)
 	}
 }
 
 // AsStored returns the spec with the payload that the store holds, which pods of version 0.6.0 can run too.
 func (s *Spec) AsStored() *Spec {
-	if s.Payload.stored == nil {
+	if s.content().Stored == nil {
 		return s
 	}
 	stored := *s
-	stored.Payload = *s.Payload.stored
+	*stored.content() = *s.content().Stored
 	return &stored
 }

@@ -7,9 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -25,7 +27,7 @@ func TestOldPayloadsKeepTheirMeaning(t *testing.T) {
 		{`{"url":"${t}","literal_body":"${t}",` + secrets + `}`, `{"url":"${t}","body":"${t}",` + secrets + `,"secrets_in":["url"]}`},
 	} {
 		isOld := c[0] != c[1]
-		old := NewSpec(Job{ID: "http~a", Handler: "http", Schedule: schedule.At(time.Unix(9, 0)), Payload: RawJSON([]byte(c[0]))}, 1)
+		old := NewSpec(Job{ID: "http~a", Handler: "http", Schedule: jobtype.Schedule(schedule.At(time.Unix(9, 0))), Payload: PayloadOf(content.RawJSON([]byte(c[0])))}, 1)
 		old.Expires = true
 		if err := old.Validate(); errors.Is(err, errs.ErrInvalid) != isOld {
 			t.Errorf("%s as input: %v", c[0], err)
@@ -42,8 +44,8 @@ func TestOldPayloadsKeepTheirMeaning(t *testing.T) {
 		}
 		for _, form := range forms {
 			spec, err := decoder.Decode(&storetype.Record{Key: keyspace.JobPrefix + old.ID, Spec: form})
-			if err != nil || string(spec.Payload.data) != c[1] || spec.Validate() != nil {
-				t.Fatalf("%s was read as %s, %v", c[0], spec.Payload.data, err)
+			if err != nil || string(spec.content().Data) != c[1] || spec.Validate() != nil {
+				t.Fatalf("%s was read as %s, %v", c[0], spec.content().Data, err)
 			}
 			if copied, _ := EncodeSpec(spec); !bytes.Equal(copied, stored) {
 				t.Errorf("%s was copied as %s", stored, copied)
@@ -60,23 +62,23 @@ func TestOldPayloadsKeepTheirMeaning(t *testing.T) {
 func checkEdits(t *testing.T, spec, old *Spec) {
 	t.Helper()
 	job := spec.Job
-	job.Payload = RawJSON(spec.Payload.data) // as from an export
+	job.Payload = PayloadOf(content.RawJSON(spec.content().Data)) // as from an export
 	if !spec.Defines(&job) || !slices.Equal(spec.Features(), old.Needs) {
-		t.Errorf("%s needs %q, or an import would change it", old.Payload.data, spec.Features())
+		t.Errorf("%s needs %q, or an import would change it", old.content().Data, spec.Features())
 	}
 
 	job.Retry.Jitter = noRetryJitter
 	edited := spec.Revise(job, 2).AsStored()
-	if !bytes.Equal(edited.Payload.data, old.Payload.data) || !slices.Equal(edited.Needs, slices.Concat(old.Needs, []string{"no-retry-jitter"})) {
-		t.Errorf("%s became %s and needs %q", old.Payload.data, edited.Payload.data, edited.Needs)
+	if !bytes.Equal(edited.content().Data, old.content().Data) || !slices.Equal(edited.Needs, slices.Concat(old.Needs, []string{"no-retry-jitter"})) {
+		t.Errorf("%s became %s and needs %q", old.content().Data, edited.content().Data, edited.Needs)
 	}
 
 	otherHandler, otherPayload := spec.Job, spec.Job
 	otherHandler.Handler = "own"
-	otherPayload.Payload = RawJSON([]byte(`{"url":"http://a"}`))
+	otherPayload.Payload = PayloadOf(content.RawJSON([]byte(`{"url":"http://a"}`)))
 	for _, job := range []Job{otherHandler, otherPayload} {
-		if edited := spec.Revise(job, 2).AsStored(); !bytes.Equal(edited.Payload.data, job.Payload.data) || edited.Needs != nil {
-			t.Errorf("%s was stored as %s and needs %q", job.Payload.data, edited.Payload.data, edited.Needs)
+		if edited := spec.Revise(job, 2).AsStored(); !bytes.Equal(edited.content().Data, job.content().Data) || edited.Needs != nil {
+			t.Errorf("%s was stored as %s and needs %q", job.content().Data, edited.content().Data, edited.Needs)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -39,7 +40,7 @@ type Spec struct {
 
 // NewSpec returns revision rev of a definition, with its schedule resolved for the job's ID.
 func NewSpec(job Job, rev uint64) *Spec {
-	job.Payload.stored = nil // it may come from another job
+	job.content().Stored = nil // it may come from another job
 	spec := newSpec(&job, rev)
 	spec.Needs = spec.Features()
 	return spec
@@ -49,7 +50,7 @@ func NewSpec(job Job, rev uint64) *Spec {
 // so that the edit does not take the job away from pods of version 0.6.0.
 func (s *Spec) Revise(job Job, rev uint64) *Spec {
 	next := NewSpec(job, rev)
-	if s.Payload.stored == nil || s.HandlerName() != job.HandlerName() {
+	if s.content().Stored == nil || s.HandlerName() != job.HandlerName() {
 		return next
 	}
 	job.Payload = s.Payload
@@ -61,7 +62,7 @@ func (s *Spec) Revise(job Job, rev uint64) *Spec {
 }
 
 func newSpec(job *Job, rev uint64) *Spec {
-	return &Spec{Job: *job, Rev: rev, Resolved: job.Schedule.For(job.ID)}
+	return &Spec{Job: *job, Rev: rev, Resolved: job.FireSchedule().For(job.ID)}
 }
 
 // Defines reports whether storing job would change nothing, not even the list of features.
@@ -83,10 +84,10 @@ func (s *Spec) ClaimsAhead() bool {
 	if s.Group != "" {
 		return false // the run would hold a group slot before it starts
 	}
-	if s.Claim == ClaimAuto {
+	if s.Claim == jobtype.ClaimAuto {
 		return s.Fast()
 	}
-	return s.Claim == ClaimAhead
+	return s.Claim == jobtype.ClaimAhead
 }
 
 // HistorySize returns the number of recent outcomes that the job keeps.
@@ -137,7 +138,7 @@ func (s *Spec) FirstFrom(t clock.Micros) clock.Micros {
 
 // Manual reports whether the job runs only on request. Such a job keeps its cursor at the maximum
 // fire time, because its schedule is stored as a one-off at that time.
-func (s *Spec) Manual() bool { return s.Schedule == schedule.Manual() }
+func (s *Spec) Manual() bool { return s.FireSchedule() == schedule.Manual() }
 
 // DueAt returns the time at which fire is due, which is fire plus its jitter. The jitter is
 // less than the gap to the next fire time, so due times are in the same order as fire times.
@@ -232,7 +233,7 @@ func (s *Spec) Exhausted(runs uint64) bool {
 	return s.MaxRuns > 0 && runs >= uint64(s.MaxRuns) && s.OneOff() == 0
 }
 
-// The default for [Misfire.After] is three times the job's interval, clamped to the limits below.
+// The default for [jobtype.Misfire.After] is three times the job's interval, clamped to the limits below.
 // With a fixed default of one minute, a job that fires every second would run sixty times after an
 // outage. With a default below a few seconds, every brief stall of the store would skip fire times.
 const (

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -35,7 +36,7 @@ func (j Job) Validate() error {
 		c.Name("queue", j.Queue, validate.MaxName)
 	}
 
-	c.Add(j.Payload.Check())
+	c.Add(j.content().Check())
 	c.Add(j.CheckSecrets())
 	c.schedule(j)
 	c.bounds(&j)
@@ -81,12 +82,12 @@ type jobValidator struct{ validate.Errors }
 // ValidateStored is like Validate, but accepts a legacy schedule because the job may already be
 // stored. The state transition rejects the schedule later if the job is new.
 func (j Job) ValidateStored() error {
-	j.Schedule = j.Schedule.Kept()
+	j.Schedule = jobtype.Schedule(j.FireSchedule().Kept())
 	return j.Validate()
 }
 
 func (c *jobValidator) schedule(job Job) {
-	c.Add(job.Schedule.For(job.ID).Err())
+	c.Add(job.FireSchedule().For(job.ID).Err())
 	c.year("not_before", job.NotBefore)
 	c.year("not_after", job.NotAfter)
 }
@@ -109,18 +110,18 @@ func (c *jobValidator) bounds(job *Job) {
 		{"max_runs", job.MaxRuns != 0},
 		{"jitter", job.Jitter != 0},
 	} {
-		if f.given && job.Schedule == schedule.Manual() {
+		if f.given && job.FireSchedule() == schedule.Manual() {
 			c.Field(f.name, "this field does not apply to a manual schedule, which has no fire times", "remove the field")
 		}
 	}
 }
 
 func (c *jobValidator) policies(job Job) {
-	c.Enum("overlap", int(job.Overlap), int(OverlapReplace))
-	c.Enum("recover", int(job.Recover), int(RecoverAbandon))
-	c.Enum("claim", int(job.Claim), int(ClaimAt))
-	c.Enum("disconnect", int(job.Disconnect), int(DisconnectStop))
-	c.Enum("misfire.mode", int(job.Misfire.Mode), int(MisfireAll))
+	c.Enum("overlap", int(job.Overlap), int(jobtype.OverlapReplace))
+	c.Enum("recover", int(job.Recover), int(jobtype.RecoverAbandon))
+	c.Enum("claim", int(job.Claim), int(jobtype.ClaimAt))
+	c.Enum("disconnect", int(job.Disconnect), int(jobtype.DisconnectStop))
+	c.Enum("misfire.mode", int(job.Misfire.Mode), int(jobtype.MisfireAll))
 	c.Between("misfire.after", job.Misfire.After, 0, validate.MaxDuration)
 	c.Between("misfire.until", job.Misfire.Until, 0, validate.MaxDuration)
 	c.Within("misfire.limit", job.Misfire.Limit, 0, maxMisfireLimit)
@@ -166,11 +167,11 @@ func (c *jobValidator) downstreamJobs(field string, jobs []string, id string) {
 
 // jobID validates the ID of a job or a task.
 func (c *jobValidator) jobID(job *Job) {
-	recurring := job.Schedule.Fixed() == 0 && !job.Schedule.Malformed()
+	recurring := job.FireSchedule().Fixed() == 0 && !job.FireSchedule().Malformed()
 	switch {
 	case !strings.Contains(job.ID, keyspace.TaskMark):
 		c.ID("id", job.ID)
-	case recurring || job.Schedule == schedule.Manual():
+	case recurring || job.FireSchedule() == schedule.Manual():
 		c.Field("id", fmt.Sprintf("%q contains %q, which is reserved for tasks", job.ID, keyspace.TaskMark), "use another character, or give the job a one-off schedule")
 	case len(job.DaysOff) > 0:
 		c.Field("days_off", "a task cannot use a calendar", "remove days_off")
@@ -179,7 +180,7 @@ func (c *jobValidator) jobID(job *Job) {
 	}
 }
 
-// calendars validates [Job.DaysOff].
+// calendars validates [jobtype.Job.DaysOff].
 func (c *jobValidator) calendars(job *Job) {
 	if len(job.DaysOff) > maxCalendars {
 		c.Field("days_off", fmt.Sprintf("the job lists %d calendars", len(job.DaysOff)), fmt.Sprintf("list at most %d", maxCalendars))
@@ -188,7 +189,7 @@ func (c *jobValidator) calendars(job *Job) {
 	for _, name := range job.DaysOff {
 		c.Name("days_off", name, validate.MaxName)
 	}
-	if len(job.DaysOff) > 0 && job.Schedule.IsInstant() {
+	if len(job.DaysOff) > 0 && job.FireSchedule().IsInstant() {
 		c.Field("days_off", "this field does not apply to a one-off or manual schedule", "remove it")
 	}
 }

@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/belfry-io/belfry/internal/base/jobsyntax"
+import "github.com/belfry-io/belfry/internal/base/jobfield"
 
 // Keys and key prefixes of the engine's records.
 const (
@@ -27,7 +27,7 @@ const (
 const (
 	// TaskMark ends the first part of a task's job ID. No other job ID contains it. All tasks with
 	// the same first part are adjacent in the store, so a listing can skip them in one step.
-	TaskMark = jobsyntax.TaskMark
+	TaskMark = jobfield.TaskMark
 
 	// AfterTaskMark is the character that follows TaskMark. No ID contains it.
 	AfterTaskMark = "\x7f"
@@ -36,3 +36,6 @@ const (
 // QueueRateGroup returns the name of the group whose record enforces the rate of a queue (R55). No job
 // can have that name as its group.
 func QueueRateGroup(queue string) string { return "~" + queue }
+
+// TaskID returns the job ID of the task with the given handler and own ID.
+func TaskID(handler, id string) string { return handler + TaskMark + id }

@@ -7,11 +7,10 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/topic"
 )
 
 // The tasks are divided into parts, each of which has a topic for its owners and one for offers (R57).
-const parts = topic.Count / 2
+const parts = storetype.TopicCount / 2
 
 // partOf returns the part of a task. It depends on the same number as the task's owner (R38).
 func partOf(line Line, stripe int) int {
@@ -59,7 +58,7 @@ func CreationTopic(op *storetype.Op) int {
 
 // TopicsOf returns the topics that the owner of some of the stripes watches. It also owns each line
 // whose number, divided by the number of stripes, leaves one of them as the remainder.
-func TopicsOf(owned []int, stripes int) (topics topic.Set) {
+func TopicsOf(owned []int, stripes int) (topics storetype.TopicSet) {
 	for _, stripe := range owned {
 		for i := range parts {
 			part := (stripe + i*stripes) % parts
@@ -73,7 +72,7 @@ func TopicsOf(owned []int, stripes int) (topics topic.Set) {
 const minHelpedParts = 3
 
 // HelpedBy returns the topics whose offers a session receives, if the given number of pods take offers.
-func HelpedBy(session string, pods int) (topics topic.Set) {
+func HelpedBy(session string, pods int) (topics storetype.TopicSet) {
 	hash := keyspace.Mix(keyspace.Hash(session))
 	first, stride := int(hash%parts), int(hash/parts%parts)|1 // an odd stride visits every part
 	for i := range min(parts, max(minHelpedParts, parts*simswitch.Helpers/pods)) {

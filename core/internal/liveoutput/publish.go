@@ -20,6 +20,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -224,7 +225,7 @@ func (p *Publisher) orphanDeletions(ctx context.Context, outputs []storetype.Rec
 
 // Read reads what the runs with the given fencing tokens have published. The result has an
 // entry for each token, which is empty if the run published nothing.
-func Read(ctx context.Context, store storeio.Store, job string, tokens []uint64) (map[uint64]step.Output, error) {
+func Read(ctx context.Context, store storeio.Store, job string, tokens []uint64) (map[uint64]jobtype.Output, error) {
 	keys := make([]string, len(tokens))
 	for i, token := range tokens {
 		keys[i] = step.OutputKey(job, token)
@@ -233,7 +234,7 @@ func Read(ctx context.Context, store storeio.Store, job string, tokens []uint64)
 	if err != nil {
 		return nil, err
 	}
-	outputs := make(map[uint64]step.Output, len(tokens))
+	outputs := make(map[uint64]jobtype.Output, len(tokens))
 	for i, token := range tokens {
 		outputs[token], _ = step.DecodeOutput(&recs[i]) // a corrupt record must not block the recovery
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Abandon makes the store work on its own, and returns the number of jobs that it took back.
-func Abandon(ctx context.Context, host Host) (jobs int, err error) {
+func (host Host) Abandon(ctx context.Context) (jobs int, err error) {
 	e, err := newEndpoint(ctx, host)
 	if err != nil {
 		return 0, err
@@ -63,7 +63,7 @@ func Abandon(ctx context.Context, host Host) (jobs int, err error) {
 		}
 	}
 
-	if err := host.Audit(ctx, "abandoned", fmt.Sprintf("was %s; jobs taken back: %d", was, jobs)); err != nil {
+	if err := host.audit(ctx, "abandoned", fmt.Sprintf("was %s; jobs taken back: %d", was, jobs)); err != nil {
 		return jobs, err
 	}
 	return jobs, e.finish(ctx, move.ID, nil)

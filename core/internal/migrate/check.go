@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/fleet"
@@ -17,15 +18,8 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-func (p *Plan) jobs() int {
-	if p == nil {
-		return 0
-	}
-	return p.Jobs
-}
-
-func (p *Plan) problemf(format string, args ...any) {
-	p.Problems = append(p.Problems, fmt.Sprintf(format, args...))
+func (m *migrator) problemf(format string, args ...any) {
+	m.plan.Problems = append(m.plan.Problems, fmt.Sprintf(format, args...))
 }
 
 // maxStoreSkew is how far the clocks of the two stores may differ.
@@ -112,7 +106,7 @@ func (m *migrator) checkClocks(ctx context.Context) error {
 		}
 	}
 	if d := skew(); d > maxStoreSkew {
-		m.plan.problemf("the clocks of the two backends differ by %v, and at most %v is allowed; synchronize them with NTP", d.Round(time.Millisecond), maxStoreSkew)
+		m.problemf("the clocks of the two backends differ by %v, and at most %v is allowed; synchronize them with NTP", d.Round(time.Millisecond), maxStoreSkew)
 	}
 	return nil
 }
@@ -157,25 +151,25 @@ func (m *migrator) chooseAction() string {
 	case source.Evacuated(target), target.Evacuated(source):
 		// The unfinished move of an evacuated store is out of date, so it is no obstacle.
 	case source.Evacuating():
-		m.plan.problemf("the source is taking its jobs back from %s, which was full; %s", source.Peer, abandon)
+		m.problemf("the source is taking its jobs back from %s, which was full; %s", source.Peer, abandon)
 	case forward && source.Active() && target.Active():
-		return ActionResume
+		return admintype.MigrateResume
 	case forward && source.Gone() && nothingLeft:
-		return ActionNothing
+		return admintype.MigrateNothing
 	case same && source.Sending(), same && target.Sending() && !source.Active():
-		m.plan.problemf("the migration between these backends was abandoned in one of them; run belfry migrate --abandon on the other one too")
+		m.problemf("the migration between these backends was abandoned in one of them; run belfry migrate --abandon on the other one too")
 	case source.Gone() && !paired:
-		m.plan.problemf("the jobs of the source have already moved to %s; use that backend as the source, or take the jobs back with belfry migrate --abandon if it is lost", source.Peer)
+		m.problemf("the jobs of the source have already moved to %s; use that backend as the source, or take the jobs back with belfry migrate --abandon if it is lost", source.Peer)
 	case target.Gone() && target.Origin != source.OriginOrZero():
-		m.plan.problemf("the target holds the sealed copies of jobs that moved to %s, and the source does not have those jobs; to get them back, run belfry migrate --abandon on the target; to discard them, empty the target", target.Peer)
+		m.problemf("the target holds the sealed copies of jobs that moved to %s, and the source does not have those jobs; to get them back, run belfry migrate --abandon on the target; to discard them, empty the target", target.Peer)
 	case sourceBusy:
-		m.plan.problemf("the source is %s; %s", source.Describe(), abandon)
+		m.problemf("the source is %s; %s", source.Describe(), abandon)
 	case targetBusy:
-		m.plan.problemf("the target is %s; %s", target.Describe(), abandon)
+		m.problemf("the target is %s; %s", target.Describe(), abandon)
 	case target.Sending():
-		return ActionReverse
+		return admintype.MigrateReverse
 	}
-	return ActionStart
+	return admintype.MigrateStart
 }
 
 // livePods returns the pods of the store whose sessions have not expired.

@@ -70,7 +70,7 @@ func (m *migrator) checkJobs(ctx context.Context, pods livePods) error {
 		m.queues = slices.Compact(slices.Sorted(slices.Values(m.queues)))
 	}
 	if len(newer) > 0 {
-		m.plan.problemf("a newer belfry version has written the record %s; run the migration with that version", newer[0])
+		m.problemf("a newer belfry version has written the record %s; run the migration with that version", newer[0])
 	}
 	m.reportUnserved(unserved, pods.source)
 	return err
@@ -125,7 +125,7 @@ func (m *migrator) reportUnserved(unserved map[jobClass]bool, sourcePods []*flee
 	slices.Sort(lost)
 	slices.Sort(idle)
 	if len(lost) > 0 {
-		m.plan.problemf("no pod of the target can run these jobs: %s; start such pods with --standby, or use --allow-unserved", format.Abbreviate(lost))
+		m.problemf("no pod of the target can run these jobs: %s; start such pods with --standby, or use --allow-unserved", format.Abbreviate(lost))
 	}
 	if len(idle) > 0 {
 		m.plan.Warnings = append(m.plan.Warnings, "no pod of the target can run these jobs: "+format.Abbreviate(idle))
@@ -155,7 +155,7 @@ func (m *migrator) checkCollisions(ctx context.Context) error {
 		}
 	}
 	if len(both) > 0 {
-		m.plan.problemf("these jobs exist in both backends, so they may be running twice: %s; delete them from the target, or empty the target and start its pods with --standby", format.Abbreviate(both))
+		m.problemf("these jobs exist in both backends, so they may be running twice: %s; delete them from the target, or empty the target and start its pods with --standby", format.Abbreviate(both))
 	}
 	return nil
 }

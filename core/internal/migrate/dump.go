@@ -3,7 +3,9 @@ package migrate
 import (
 	"context"
 	"fmt"
+	"iter"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -11,9 +13,18 @@ import (
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-// Dump passes everything durable in the store to yield, until yield returns false. Tasks are
+// Items returns an iterator over everything durable in the store, which stops after the first error.
+func (host Host) Items(ctx context.Context) iter.Seq2[admintype.Item, error] {
+	return func(yield func(admintype.Item, error) bool) {
+		if err := host.dump(ctx, func(it admintype.Item) bool { return yield(it, nil) }); err != nil {
+			yield(admintype.Item{}, err)
+		}
+	}
+}
+
+// dump passes everything durable in the store to yield, until yield returns false. Tasks are
 // converted to JSON, which is the format of backups.
-func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
+func (host Host) dump(ctx context.Context, yield func(admintype.Item) bool) error {
 	e, err := newEndpoint(ctx, host)
 	if err != nil {
 		return err
@@ -24,7 +35,7 @@ func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
 	}
 
 	for page, err := range storeio.LogPages(ctx, e.readLog, storetype.LogQuery{Limit: storeio.PageSize}) {
-		if err != nil || !yield(Item{History: page}) {
+		if err != nil || !yield(admintype.Item{History: page}) {
 			return err
 		}
 	}
@@ -51,7 +62,7 @@ func Dump(ctx context.Context, host Host, yield func(Item) bool) error {
 	return nil
 }
 
-func (e *endpoint) dumpPage(ctx context.Context, page []storetype.Record, yield func(Item) bool) (more bool, err error) {
+func (e *endpoint) dumpPage(ctx context.Context, page []storetype.Record, yield func(admintype.Item) bool) (more bool, err error) {
 	parcels := make([]*parcel, 0, len(page))
 	for i := range page {
 		if !meta.IsSealed(page[i].State) {
@@ -63,7 +74,7 @@ func (e *endpoint) dumpPage(ctx context.Context, page []storetype.Record, yield 
 			return false, err
 		}
 		for _, p := range batch {
-			if !yield(Item{Record: step.Expand(p.rec), History: p.history}) {
+			if !yield(admintype.Item{Record: step.Expand(p.rec), History: p.history}) {
 				return false, nil
 			}
 		}

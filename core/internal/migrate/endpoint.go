@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/belfry-io/belfry/core/internal/authz"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -28,14 +29,14 @@ type endpoint struct {
 
 // endpointOf returns an endpoint that accepts any epoch.
 func endpointOf(host Host) *endpoint {
-	client := host.Client()
+	client := host.requests.Records()
 	return &endpoint{Conn: client.Persistent(), host: host, store: client.Store, clock: client.Clock}
 }
 
 // newEndpoint connects to the host's store. The endpoint's writes fail if the epoch changes
 // afterwards.
 func newEndpoint(ctx context.Context, host Host) (*endpoint, error) {
-	if err := host.Authorize(ctx); err != nil {
+	if err := authz.RequireAdmin(ctx); err != nil {
 		return nil, err
 	}
 	e := endpointOf(host)
@@ -43,7 +44,8 @@ func newEndpoint(ctx context.Context, host Host) (*endpoint, error) {
 		if _, err := e.Client.Initialize(ctx); err != nil {
 			return err
 		}
-		e.Epoch, err = host.Connect(ctx)
+		_, env, err := host.requests.Env(ctx) // also makes the clock follow the store's time
+		e.Epoch = env.Epoch
 		return err
 	})
 	return e, err

@@ -64,7 +64,7 @@ func (e *endpoint) refreshCalendars(ctx context.Context, arrived map[string][]by
 			if text, ok := arrived[page[i].Key]; !ok || bytes.Equal(text, page[i].Spec) {
 				continue
 			}
-			if err := e.host.RefreshCalendar(ctx, strings.TrimPrefix(page[i].Key, keyspace.CalendarPrefix)); err != nil {
+			if err := e.host.refreshCalendar(ctx, strings.TrimPrefix(page[i].Key, keyspace.CalendarPrefix)); err != nil {
 				return err
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
@@ -206,7 +207,7 @@ func (m *migrator) deliver(ctx context.Context, parcels []*parcel) error {
 			}
 		}
 		failed = failed || slices.ContainsFunc(p.state.Recent, func(o step.RecentOutcome) bool {
-			return o.Kind != step.Succeeded && o.End > failedSince-step.IncidentOverlap
+			return o.Kind != jobtype.Succeeded && o.End > failedSince-step.IncidentOverlap
 		})
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -12,7 +13,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/holdscope"
 )
 
 // isControl reports whether a record must be in effect wherever a job is.
@@ -120,7 +120,7 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, arrived records.Maint
 			m.Holds = append(slices.DeleteFunc(m.Holds, func(own records.Hold) bool { return own.Queue == h.Queue }), h)
 		}
 		for _, c := range arrived.Cordons {
-			m.Cordons = append(slices.DeleteFunc(m.Cordons, func(own records.Cordon) bool { return own.Pod == c.Pod }), c)
+			m.Cordons = append(slices.DeleteFunc(m.Cordons, func(own admintype.Cordon) bool { return own.Pod == c.Pod }), c)
 		}
 		return nil
 	})
@@ -129,7 +129,7 @@ func (e *endpoint) receiveMaintenance(ctx context.Context, arrived records.Maint
 	}
 	return e.awaitObeyed(ctx, func(p *fleet.Peer) bool {
 		scope := arrived.Scope(e.now())
-		_, confirmed := scope.Check(holdscope.Pod{
+		_, confirmed := scope.Check(admintype.PodHolds{
 			Name:     p.Pod,
 			Queues:   p.Status.Queues,
 			Held:     p.Status.Held,

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
@@ -17,12 +18,12 @@ import (
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
-// Run checks both stores, and then moves everything from the source to the target. It always
+// MigrateTo checks both stores, and then moves everything from the host to the target. It always
 // returns the plan.
-func Run(ctx context.Context, source, target Host, options Options) (*Plan, error) {
-	m := &migrator{options: options, plan: &Plan{}}
+func (host Host) MigrateTo(ctx context.Context, target Host, options admintype.MigrateOptions) (*admintype.MigrationPlan, error) {
+	m := &migrator{options: options, plan: &admintype.MigrationPlan{}}
 	m.sessions.assumeDead = options.AssumeDead
-	if err := m.check(ctx, source, target); err != nil {
+	if err := m.check(ctx, host, target); err != nil {
 		return m.plan, err
 	}
 	if options.Confirm != nil {
@@ -36,11 +37,11 @@ func Run(ctx context.Context, source, target Host, options Options) (*Plan, erro
 	return m.plan, m.warnOfMaintenance(ctx, m.to) // a hold may have begun or ended since the checks
 }
 
-// A migrator carries out one call of [Run] (R33). Everything that it needs to continue is in the
+// A migrator carries out one call of core.Run (R33). Everything that it needs to continue is in the
 // two stores, and every step is a compare-and-set. Several migrators can therefore run at once.
 type migrator struct {
-	options  Options
-	plan     *Plan
+	options  admintype.MigrateOptions
+	plan     *admintype.MigrationPlan
 	from, to *endpoint
 	queues   []string // job queues of the source
 	room     room
@@ -73,10 +74,10 @@ const (
 
 func (m *migrator) run(ctx context.Context, action string) error {
 	move := m.sourceMove
-	if action == ActionNothing {
+	if action == admintype.MigrateNothing {
 		return m.finish(ctx, move)
 	}
-	if action != ActionResume || move.Stopping {
+	if action != admintype.MigrateResume || move.Stopping {
 		var err error
 		move, err = m.start(ctx)
 		if err != nil {
@@ -101,7 +102,7 @@ func (m *migrator) run(ctx context.Context, action string) error {
 
 // audit adds the migration to the target's audit log.
 func (m *migrator) audit(ctx context.Context) error {
-	return m.to.host.Audit(ctx, "migrated", "from "+cmp.Or(m.options.SourceName, "another backend"))
+	return m.to.host.audit(ctx, "migrated", "from "+cmp.Or(m.options.SourceName, "another backend"))
 }
 
 // attach prepares the migrator to work on a move, and ties its writes to that move. It also delivers
@@ -109,7 +110,7 @@ func (m *migrator) audit(ctx context.Context) error {
 func (m *migrator) attach(ctx context.Context, move *meta.Move) (err error) {
 	m.pending = map[string]string{}
 	m.groups = map[string]bool{}
-	m.moved.Store(int64(max(0, move.Total-m.plan.jobs())))
+	m.moved.Store(int64(max(0, move.Total-m.plannedJobs())))
 	m.receiver, err = newReceiver(ctx, m.to, move, m.prepare)
 	if err != nil {
 		return err
@@ -303,3 +304,11 @@ func (m *migrator) editMoves(ctx context.Context, id clock.Micros, edit func(*me
 
 // recalling reports whether the migrator takes back the records that a full target has rejected.
 func (m *migrator) recalling() bool { return m.full == m.to }
+
+// plannedJobs returns the number of jobs that have to move, or 0 if m has no plan.
+func (m *migrator) plannedJobs() int {
+	if m.plan == nil {
+		return 0
+	}
+	return m.plan.Jobs
+}

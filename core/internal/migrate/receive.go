@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
@@ -19,6 +20,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -70,7 +72,7 @@ type arrival struct {
 	from    *parcel
 	state   step.State
 	history []storetype.Entry
-	skipped []SkippedRange
+	skipped []admintype.SkippedRange
 }
 
 // receive writes the parcels whose records the target does not have yet.
@@ -310,7 +312,7 @@ func (r *receiver) redefine(a *arrival, other *parcel) error {
 	put := step.Event{Type: step.EventPut, Job: &spec.Job, Source: step.SourceOf(spec)}
 	put.Source.Past = true
 	if other.state.Mode == step.ModePaused {
-		put.Source.Paused = &step.Paused{Reason: other.state.PauseReason, Until: other.state.Until.Time()}
+		put.Source.Paused = &jobtype.Paused{Reason: other.state.PauseReason, Until: other.state.Until.Time()}
 	}
 	return r.advance(a, step.Alive, put)
 }

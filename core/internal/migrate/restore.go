@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -21,32 +22,30 @@ import (
 )
 
 // Restore writes the items of a dump to the store.
-func Restore(ctx context.Context, host Host, items iter.Seq2[Item, error], options LoadOptions) (Loaded, error) {
+func (host Host) Restore(ctx context.Context, items iter.Seq2[admintype.Item, error], options admintype.LoadOptions) (admintype.Loaded, error) {
 	r := &restorer{options: options, calendars: map[string][]byte{}}
 	if err := r.run(ctx, host, items); err != nil {
-		return Loaded{}, err
+		return admintype.Loaded{}, err
 	}
-	return Loaded{
-		Jobs:      int(r.jobs.Load()),
-		Kept:      int(r.keptJobs()),
-		Omitted:   strings.Join(r.omitted, "\n"),
-		Skipped:   r.gaps.skippedRanges(),
-		Restarted: r.gaps.restartedJobs(),
-	}, nil
+	loaded := admintype.Loaded{Jobs: int(r.jobs.Load()), Kept: int(r.keptJobs()), Omitted: strings.Join(r.omitted, "\n")}
+	if gaps := (admintype.LoadGaps{Skipped: r.gaps.skippedRanges(), Restarted: r.gaps.restartedJobs()}); len(gaps.Skipped)+len(gaps.Restarted) > 0 {
+		loaded.Gaps = &gaps
+	}
+	return loaded, nil
 }
 
-// A restorer carries out one call of [Restore]. It treats the dump as the source of a move (R33).
+// A restorer carries out one call of [Host.Restore]. It treats the dump as the source of a move (R33).
 type restorer struct {
 	*receiver
 
-	options   LoadOptions
+	options   admintype.LoadOptions
 	calendars map[string][]byte
 	omitted   []string
 	jobs      atomic.Int64
 	reported  atomic.Int64 // when the progress was last stored
 }
 
-func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[Item, error]) error {
+func (r *restorer) run(ctx context.Context, host Host, items iter.Seq2[admintype.Item, error]) error {
 	e, err := newEndpoint(ctx, host)
 	if err != nil {
 		return err
@@ -96,7 +95,7 @@ func (r *restorer) conclude(ctx context.Context) error {
 	kept := r.keptJobs()
 	detail := fmt.Sprintf("from %s; jobs added: %d", r.options.Name, r.jobs.Load()-kept)
 	if !r.options.Merge {
-		return r.host.Audit(ctx, "restored", detail)
+		return r.host.audit(ctx, "restored", detail)
 	}
 	for page, err := range r.pages(ctx, storetype.ListQuery{Prefix: keyspace.SyncPrefix}) {
 		if err == nil {
@@ -106,12 +105,12 @@ func (r *restorer) conclude(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.host.Audit(ctx, "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
+	return r.host.audit(ctx, "merged", fmt.Sprintf("%s, kept: %d", detail, kept))
 }
 
 // jobBatches returns an iterator over batches of the jobs. It writes all other items itself, so
 // that they are in the store before the jobs that follow them.
-func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[Item, error]) iter.Seq2[[]*parcel, error] {
+func (r *restorer) jobBatches(ctx context.Context, items iter.Seq2[admintype.Item, error]) iter.Seq2[[]*parcel, error] {
 	return func(yield func([]*parcel, error) bool) {
 		var batch []*parcel
 		size := 0
@@ -213,14 +212,14 @@ func describeScope(queue string) string {
 // omitToken notes the token in rec if it is valid and the store has no token with its name.
 func (r *restorer) omitToken(ctx context.Context, rec *storetype.Record) error {
 	own, err := r.Get(ctx, storetype.GetQuery{Keys: []string{rec.Key}})
-	if err == nil && r.host.ValidToken(rec, r.now().Time()) && r.occupant(&own[0]) == vacant {
+	if err == nil && validToken(rec, r.now().Time()) && r.occupant(&own[0]) == vacant {
 		r.omitted = append(r.omitted, "token "+strings.TrimPrefix(rec.Key, keyspace.TokenPrefix))
 	}
 	return err
 }
 
 // parcelOf returns the parcel for an item. It frees the locks and group slots of the old pods.
-func (r *restorer) parcelOf(item *Item) *parcel {
+func (r *restorer) parcelOf(item *admintype.Item) *parcel {
 	p := newParcel(&item.Record)
 	p.history = item.History
 	p.rec.Version = 1

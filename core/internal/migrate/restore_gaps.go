@@ -6,26 +6,28 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A gapLog collects the fire times and the job states that a restore does not bring back. A write
 // can be computed several times, so the latest entry for a job replaces the earlier ones.
 type gapLog struct {
 	mu        sync.Mutex
-	skipped   map[string][]SkippedRange // by key
-	restarted map[string]bool           // by job ID
+	skipped   map[string][]admintype.SkippedRange // by key
+	restarted map[string]bool                     // by job ID
 }
 
 func newGapLog() *gapLog {
-	return &gapLog{skipped: map[string][]SkippedRange{}, restarted: map[string]bool{}}
+	return &gapLog{skipped: map[string][]admintype.SkippedRange{}, restarted: map[string]bool{}}
 }
 
 // setSkipped notes the fire times that a job has skipped. It does nothing if l is nil.
-func (l *gapLog) setSkipped(key string, ranges []SkippedRange) {
+func (l *gapLog) setSkipped(key string, ranges []admintype.SkippedRange) {
 	if l == nil {
 		return
 	}
@@ -44,10 +46,10 @@ func (l *gapLog) addRestarted(key string) {
 	l.restarted[strings.TrimPrefix(key, keyspace.JobPrefix)] = true
 }
 
-func (l *gapLog) skippedRanges() []SkippedRange {
+func (l *gapLog) skippedRanges() []admintype.SkippedRange {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var all []SkippedRange
+	var all []admintype.SkippedRange
 	for _, key := range slices.Sorted(maps.Keys(l.skipped)) {
 		all = append(all, l.skipped[key]...)
 	}
@@ -62,14 +64,14 @@ func (l *gapLog) restartedJobs() []string {
 
 // skippedAmong returns the skipped fire times among the outcomes of a job. It leaves out the
 // notifier's checks, because the next check makes up for them.
-func skippedAmong(job *jobdef.Job, ended []step.EndedRun) []SkippedRange {
+func skippedAmong(job *jobdef.Job, ended []step.EndedRun) []admintype.SkippedRange {
 	if jobdef.OfNotifier(job.ID) && !job.IsNotification() {
 		return nil
 	}
-	var ranges []SkippedRange
+	var ranges []admintype.SkippedRange
 	for i := range ended {
-		if o := &ended[i]; o.Kind == step.SkippedMisfire {
-			ranges = append(ranges, SkippedRange{
+		if o := &ended[i]; o.Kind == jobtype.SkippedMisfire {
+			ranges = append(ranges, admintype.SkippedRange{
 				Job:   job.ID,
 				First: o.Run.Fire.Time(),
 				Last:  max(o.Run.Fire, o.Through).Time(),

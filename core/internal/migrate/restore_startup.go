@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
@@ -11,7 +12,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/notifykey"
 )
 
 // meetStartup handles a parcel of a full restore whose key is taken by the record here, which was
@@ -24,12 +24,12 @@ func (r *restorer) meetStartup(p, here *parcel) (*storetype.Op, error) {
 	case sameSpec && bytes.Equal(dumped.State, stored.State): // an interrupted restore has written it
 	case p.readable && here.readable && p.state.Mode != step.ModeDeleted && here.state.Mode != step.ModeDeleted:
 		return r.meetStartedJob(p, here)
-	case key == notifykey.StateKey && r.move.Moved == 0: // once jobs have arrived, the record here stems from the dump
+	case key == admintype.NotifierKey && r.move.Moved == 0: // once jobs have arrived, the record here stems from the dump
 		return &storetype.Op{New: p.rec}, nil
 	case strings.HasPrefix(key, keyspace.SyncPrefix):
 		return markEarly(&here.rec)
 	case strings.HasPrefix(key, keyspace.CalendarPrefix) && !sameSpec,
-		strings.HasPrefix(key, keyspace.TokenPrefix) && r.host.ValidToken(&p.rec, r.now().Time()):
+		strings.HasPrefix(key, keyspace.TokenPrefix) && validToken(&p.rec, r.now().Time()):
 		r.omitted = append(r.omitted, "backup's version of the "+strings.Replace(key, "/", " ", 1))
 	}
 	return r.meet(p, here)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
@@ -21,7 +22,7 @@ const (
 
 // A room compares the free space of a migration's target with the size of the source's records.
 type room struct {
-	space  Space
+	space  storetype.Space
 	needed int64
 }
 
@@ -30,7 +31,7 @@ type room struct {
 func (m *migrator) measureRoom(ctx context.Context) (err error) {
 	once, cancel := context.WithTimeout(ctx, storeio.CallTimeout)
 	defer cancel()
-	m.room.space, err = m.to.host.Space(once)
+	m.room.space, err = m.to.host.requests.Space(once)
 	if err != nil {
 		m.plan.Warnings = append(m.plan.Warnings, fmt.Sprintf("the jobs may not fit into the target: %v", err))
 	}
@@ -53,7 +54,7 @@ func (m *migrator) measureRoom(ctx context.Context) (err error) {
 		return err
 	}
 	for _, entries := range missing.byKey {
-		m.room.needed += m.room.space.Cost.ofEntries(entries)
+		m.room.needed += entriesCost(m.room.space.Cost, entries)
 	}
 	return nil
 }
@@ -78,7 +79,7 @@ func (m *migrator) sizeInTarget(ctx context.Context, recs []storetype.Record) (s
 		if there[i].Version != 0 {
 			continue
 		}
-		size += m.room.space.Cost.ofRecord(&recs[i])
+		size += recordCost(m.room.space.Cost, &recs[i])
 		if p := newParcel(&recs[i]); p.isJob() && p.maxHistory() > 0 {
 			withHistory = append(withHistory, p)
 		}
@@ -88,7 +89,7 @@ func (m *migrator) sizeInTarget(ctx context.Context, recs []storetype.Record) (s
 }
 
 // historySize estimates the bytes in the histories of the parcels from evenly spaced samples.
-func (e *endpoint) historySize(ctx context.Context, parcels []*parcel, cost SpaceCost) (int64, error) {
+func (e *endpoint) historySize(ctx context.Context, parcels []*parcel, cost storetype.SpaceCost) (int64, error) {
 	samples := min(len(parcels), historySamples)
 	if samples == 0 {
 		return 0, nil
@@ -99,7 +100,7 @@ func (e *endpoint) historySize(ctx context.Context, parcels []*parcel, cost Spac
 		if err := e.readHistory(ctx, p); err != nil {
 			return 0, err
 		}
-		size += cost.ofEntries(p.history)
+		size += entriesCost(cost, p.history)
 	}
 	return size * int64(len(parcels)) / int64(samples), nil
 }
@@ -108,7 +109,7 @@ func (e *endpoint) historySize(ctx context.Context, parcels []*parcel, cost Spac
 // fit.
 func (m *migrator) checkRoom() {
 	space, needed := m.room.space, m.room.needed
-	if space.Limit == 0 || m.plan.Action == ActionNothing {
+	if space.Limit == 0 || m.plan.Action == admintype.MigrateNothing {
 		return
 	}
 	m.plan.Bytes = needed
@@ -116,7 +117,7 @@ func (m *migrator) checkRoom() {
 	sizes := fmt.Sprintf("it has %s free, and the jobs need about %s", mebibytes(free), mebibytes(needed))
 	switch {
 	case free <= needed:
-		m.plan.problemf("the target has too little space: %s; increase its capacity, or delete jobs and tasks that you do not need", sizes)
+		m.problemf("the target has too little space: %s; increase its capacity, or delete jobs and tasks that you do not need", sizes)
 	case free < roomMargin*needed, space.Low:
 		m.plan.Warnings = append(m.plan.Warnings, fmt.Sprintf("the target may fill up: %s; increase its capacity first", sizes))
 	}

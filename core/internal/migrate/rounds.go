@@ -211,7 +211,7 @@ func (r *rounds) report(ctx context.Context) error {
 		move := *r.move
 		update(&move)
 		r.shown = mono
-		r.options.Progress(&move)
+		r.options.Progress(meta.MigrationOf(&move))
 	}
 
 	if now-r.reported < progressInterval {

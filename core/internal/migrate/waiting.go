@@ -95,7 +95,7 @@ func (r *receiver) stopWaiting(a *arrival, decided clock.Micros) {
 
 // ReleaseWaiting lets the jobs run that still wait for the finished move with the given ID. A
 // client that stalled can create such a job after the migration has ended.
-func ReleaseWaiting(ctx context.Context, host Host, id clock.Micros) error {
+func (host Host) ReleaseWaiting(ctx context.Context, id clock.Micros) error {
 	e := endpointOf(host)
 	e.fenceUntilReplaced(id)
 	return e.releaseAll(ctx, id)

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A Request applies one event to a job that the pod need not hold.
@@ -190,8 +191,8 @@ func (c *Courier) dropUndeliverable(id string, delivery *step.Delivery, ack *ste
 		}
 		ack.Accepted[id] = r.ID
 		after := r.Origin.Trigger()
-		c.config.Listener.Emit(report.Event{
-			Kind:    report.EventStore,
+		c.config.Listener.Emit(jobtype.Event{
+			Kind:    jobtype.EventStore,
 			Time:    now.Time(),
 			Trigger: after,
 			Err:     fmt.Errorf("after %s: %w: %w", after, errs.ErrDownstreamNotRun, err),

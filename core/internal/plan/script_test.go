@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // TestScripts runs the scripts in testdata, which specify the plan. A block has one command on each
@@ -70,14 +71,14 @@ func newJob(name string) *job {
 
 func (j *job) claimEarly() {
 	j.need = EarlyAllowance
-	j.spec.Claim = jobdef.ClaimAhead
+	j.spec.Claim = jobtype.ClaimAhead
 }
 
 func (j *job) deliverTo(receiver string) {
 	j.need = Receiver
 	j.spec.ID = jobdef.MonitoringPrefix + "notify:" + j.name
 	j.spec.Handler = receiver
-	j.spec.Schedule = schedule.At(start.Store.Time())
+	j.spec.Schedule = jobtype.Schedule(schedule.At(start.Store.Time()))
 }
 
 // A testPod uses a plan as the event loop does. It implements Tasks.

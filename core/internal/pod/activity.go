@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
@@ -83,10 +84,10 @@ func (l *activityLog) noteResult(held *heldRun, event *step.Event) {
 		return
 	}
 	a := l.of(held.Spec)
-	if event.Kind == step.Failed || event.Kind == step.TimedOut {
+	if event.Kind == jobtype.Failed || event.Kind == jobtype.TimedOut {
 		a.noteFailure(held, event)
 	}
-	if event.Kind != step.Succeeded {
+	if event.Kind != jobtype.Succeeded {
 		return
 	}
 
@@ -153,7 +154,7 @@ func failingSince(held *heldRun, now clock.Micros) clock.Micros {
 
 // noteOutcome remembers a task that was lost because its pods kept dying (R49).
 func (l *activityLog) noteOutcome(spec *jobdef.Spec, outcome *step.EndedRun) {
-	if outcome.Kind == step.Lost && outcome.Run.LastChance() && spec.IsTask() {
+	if outcome.Kind == jobtype.Lost && outcome.Run.LastChance() && spec.IsTask() {
 		a := l.of(spec)
 		a.Crasher = spec.ID
 		a.crashed = outcome.End

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
@@ -64,9 +65,9 @@ func (a *heldAdmission) noteClaims(job *heldJob, claims []step.Run, now clock.Re
 // noteResult passes the result of a handler to the controller.
 func (a *heldAdmission) noteResult(held *heldRun, event *step.Event, now clock.Reading) {
 	switch {
-	case event.Kind == step.Succeeded, event.Uncounted:
+	case event.Kind == jobtype.Succeeded, event.Uncounted:
 		a.Succeeded(held.Spec, held.claimed, now)
-	case event.Kind == step.Failed, event.Kind == step.TimedOut:
+	case event.Kind == jobtype.Failed, event.Kind == jobtype.TimedOut:
 		a.Failed(&admission.Attempt{Spec: held.Spec, Run: &held.Run, JobFailed: held.job.PreviousRunFailed()}, held.claimed, now)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
@@ -20,7 +21,7 @@ const (
 
 func TestHeavy_CensusRecountsJobsStoredAtTheEndOfAPass(t *testing.T) {
 	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
-		const jobs = censusAdded + 2*core.MaxSurvey
+		const jobs = censusAdded + 2*admin.MaxSurvey
 		c.PutUsers(censusAdded, jobs)
 		var once sync.Once
 		c.StartWith(connect(c, faultstore.Rule{Methods: faultstore.List, After: func(call *faultstore.Call) {
@@ -42,7 +43,7 @@ func TestHeavy_CensusRecountsJobsStoredAtTheEndOfAPass(t *testing.T) {
 
 func TestHeavy_CensusRecountsJobsStoredAtTheStartOfAPass(t *testing.T) {
 	clustertest.WithPods(t, 1, nil, func(t *testing.T, c *clustertest.Cluster) {
-		const jobs = censusAdded + 2*core.MaxSurvey
+		const jobs = censusAdded + 2*admin.MaxSurvey
 		c.PutUsers(censusAdded, jobs)
 		c.Survey()
 		synctest.Wait() // the pod finishes the first pass, and begins the next one at the same instant
@@ -58,14 +59,14 @@ func TestHeavy_CensusRecountsJobsStoredAtTheStartOfAPass(t *testing.T) {
 func TestHeavy_CensusDuringAParallelBackfill(t *testing.T) {
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
 		c.Start(core.Options{Concurrency: 4}, clustertest.SlowJob("report", time.Minute))
-		c.PutUsers(0, core.MaxSurvey+1)
+		c.PutUsers(0, admin.MaxSurvey+1)
 		c.BackfillDays(core.Job{ID: "report", Handler: "work", Overlap: core.OverlapAllow}, 100)
 		time.Sleep(5 * time.Second)
 		c.Survey()
 		time.Sleep(10*time.Minute + 20*time.Second)
 		v := c.Survey()
 		if v.Census.Counted.IsZero() {
-			t.Errorf("no complete count after ten minutes: %d of %d jobs", v.Census.Jobs, core.MaxSurvey+2)
+			t.Errorf("no complete count after ten minutes: %d of %d jobs", v.Census.Jobs, admin.MaxSurvey+2)
 		}
 	})
 }

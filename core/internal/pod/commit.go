@@ -7,9 +7,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/liveoutput"
-	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
@@ -45,7 +45,7 @@ func (pod *Pod) add(b *batch, job *heldJob, budget int, lead clock.Micros, now c
 		}
 		return
 	case effects.Err != nil:
-		pod.host.Emit(report.Event{Kind: report.EventStore, Time: now.Store.Time(), Err: effects.Err})
+		pod.host.Emit(jobtype.Event{Kind: jobtype.EventStore, Time: now.Store.Time(), Err: effects.Err})
 		job.events = nil
 		job.writeBy = 0
 		pod.release(job, 1, now) // a worker would not help
@@ -225,7 +225,7 @@ func (pod *Pod) awaitOutputs(job *heldJob, tokens []uint64) bool {
 			switch {
 			case err != nil && len(job.events) > 0:
 				for _, token := range tokens {
-					job.outputs = lazymap.Set(job.outputs, token, step.Output{})
+					job.outputs = lazymap.Set(job.outputs, token, jobtype.Output{})
 				}
 			case err != nil:
 				now.Store += step.OwnerRecheckInterval

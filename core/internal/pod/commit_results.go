@@ -10,11 +10,11 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/failover"
 	"github.com/belfry-io/belfry/core/internal/plan"
-	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // handleResults processes the store's response to a batch.
@@ -142,7 +142,7 @@ func (pod *Pod) handleRejected(job *heldJob, err error, now clock.Reading) {
 		if errors.Is(err, errs.ErrInvalid) {
 			job.events = nil // the store would reject these events on every retry
 		}
-		pod.host.Emit(report.Event{Kind: report.EventStore, Time: now.Store.Time(), Err: fmt.Errorf("update record %s: %w", job.Rec.Key, err)})
+		pod.host.Emit(jobtype.Event{Kind: jobtype.EventStore, Time: now.Store.Time(), Err: fmt.Errorf("update record %s: %w", job.Rec.Key, err)})
 	}
 
 	job.change.tries--
@@ -211,12 +211,12 @@ func (pod *Pod) truncateOutputs(err error, now clock.Reading, jobs ...*heldJob) 
 		job.refusals = min(job.refusals+1, terseAfterRefusals)
 		for i := range job.events {
 			event := &job.events[i]
-			event.Text = cliptext.Head(event.Text, maxTextWhenFull)
-			event.Output = cliptext.Tail(event.Output, maxTextWhenFull)
+			event.Text = textutil.Head(event.Text, maxTextWhenFull)
+			event.Output = textutil.Tail(event.Output, maxTextWhenFull)
 		}
 	}
 	if pod.commits.fullReportedAt == 0 || now.Mono-pod.commits.fullReportedAt >= time.Minute {
 		pod.commits.fullReportedAt = now.Mono
-		pod.host.Emit(report.Event{Kind: report.EventStore, Time: now.Store.Time(), Err: err})
+		pod.host.Emit(jobtype.Event{Kind: jobtype.EventStore, Time: now.Store.Time(), Err: err})
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/meta"
-	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -71,10 +71,10 @@ func (pod *Pod) resolveClaims(job *heldJob, pending *change, now clock.Reading) 
 	case len(pending.effects.Start) > 0:
 		job.lost = true
 		pod.refreshOverdue(now)
-		pod.host.Emit(report.Event{
-			Kind:    report.EventConflict,
+		pod.host.Emit(jobtype.Event{
+			Kind:    jobtype.EventConflict,
 			Time:    now.Store.Time(),
-			Trigger: step.Trigger{Job: job.Spec.ID, Fire: pending.effects.Start[0].Fire.Time()},
+			Trigger: jobtype.Trigger{Job: job.Spec.ID, Fire: pending.effects.Start[0].Fire.Time()},
 		})
 	}
 }
@@ -111,7 +111,7 @@ func (job *heldJob) wasRecovered(run *step.Run, pending *change) bool {
 		laterAttempt := func(o step.RecentOutcome) bool { return o.Fire == run.Fire && o.Attempt > run.Attempt }
 		return slices.ContainsFunc(job.State.Runs, sameTrigger) || slices.ContainsFunc(job.State.Recent, laterAttempt)
 	}
-	lost := func(a step.PastAttempt) bool { return a.Attempt == run.Attempt && a.Kind == step.Lost }
+	lost := func(a step.PastAttempt) bool { return a.Attempt == run.Attempt && a.Kind == jobtype.Lost }
 	followsLostAttempt := func(next step.Run) bool { return sameTrigger(next) && slices.ContainsFunc(next.PastAttempts, lost) }
 	return slices.ContainsFunc(job.State.Runs, followsLostAttempt)
 }
@@ -120,10 +120,10 @@ func (job *heldJob) wasRecovered(run *step.Run, pending *change) bool {
 // because their outcomes cannot be stored.
 func (pod *Pod) handleDeleted(job *heldJob, now clock.Reading) {
 	for _, held := range job.runs {
-		pod.host.Emit(report.Event{
-			Kind:    report.EventStore,
+		pod.host.Emit(jobtype.Event{
+			Kind:    jobtype.EventStore,
 			Time:    now.Store.Time(),
-			Trigger: step.Trigger{Job: job.Spec.ID, Fire: held.Run.Fire.Time()},
+			Trigger: jobtype.Trigger{Job: job.Spec.ID, Fire: held.Run.Fire.Time()},
 			Err:     errors.New("a job is running, but its record is missing from the store; check whether the store was emptied or rolled back"),
 		})
 		pod.dropRun(held, errs.ErrSessionLost, now)
@@ -235,7 +235,7 @@ func (pod *Pod) handleSealed(job *heldJob, original *storetype.Record, pending *
 			return false
 		}
 		if job.hasEvent(step.EventFinished, held.Run.Claim) {
-			pod.host.Emit(held.Event(report.EventRefused, now.Store))
+			pod.host.Emit(held.Event(jobtype.EventRefused, now.Store))
 		}
 		pod.dropRun(held, errs.ErrSessionLost, now)
 		return true

@@ -2,8 +2,8 @@ package pod
 
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A record's time in the due index may be too early but never too late (R22). With exact times,
@@ -27,7 +27,7 @@ func (job *heldJob) earlyDue(state *step.State, effects *step.Effects) clock.Mic
 	if !claimsOnlyRun || !scheduled || effects.Due == 0 {
 		return 0
 	}
-	if o := job.Spec.Overlap; o != jobdef.OverlapSkip && o != jobdef.OverlapQueue {
+	if o := job.Spec.Overlap; o != jobtype.OverlapSkip && o != jobtype.OverlapQueue {
 		return 0 // the other overlap policies are due at the next fire time anyway
 	}
 
@@ -41,7 +41,7 @@ func (job *heldJob) earlyDue(state *step.State, effects *step.Effects) clock.Mic
 	}
 
 	last := &state.Recent[len(state.Recent)-1]
-	if last.Kind != step.Succeeded || last.Duration() > earlyDueMaxRun {
+	if last.Kind != jobtype.Succeeded || last.Duration() > earlyDueMaxRun {
 		return 0
 	}
 	return next

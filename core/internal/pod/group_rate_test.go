@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
@@ -147,7 +149,7 @@ func TestGroupRateOutlastsAHold(t *testing.T) {
 	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
 		c.EnqueueMany(2, core.Task{Group: "crm", GroupRate: rate})
 		time.Sleep(5 * time.Second)
-		if err := c.Client().Hold(t.Context(), core.Hold{Reason: "upgrade", Until: time.Now().Add(20 * time.Minute)}); err != nil {
+		if err := admin.New(c.Client()).Hold(t.Context(), admintype.Hold{Reason: "upgrade", Until: time.Now().Add(20 * time.Minute)}); err != nil {
 			t.Fatal(err)
 		}
 		c.EnqueueMany(6, core.Task{Group: "crm"})

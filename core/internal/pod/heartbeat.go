@@ -14,7 +14,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/runnable"
 	"github.com/belfry-io/belfry/core/internal/runner"
-	"github.com/belfry-io/belfry/internal/base/backloghint"
 )
 
 // A heartbeat holds what the event loop contributes to the pod's heartbeats.
@@ -104,9 +103,6 @@ func (pod *Pod) publishStatus(load *plan.Load, now clock.Reading) {
 	old := cmp.Or(pod.heartbeat.status.Load(), status)
 	if status.full || status.backlog {
 		status.busySince = cmp.Or(old.busySince, now.Store)
-	}
-	if status.backlog {
-		backloghint.Report()
 	}
 	pod.heartbeat.status.Store(status)
 	if status.urgentStatus != old.urgentStatus {

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/slots"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -22,13 +23,13 @@ type heldJob struct {
 	events   []step.Event // events that have not been stored yet
 	writeBy  clock.Micros // deadline for writing events
 	runs     []*heldRun
-	outputs  map[uint64]step.Output // output published by runs that are about to be recovered, by fencing token
-	change   *change                // change that is in flight or whose result is unknown
-	inFlight bool                   // a store request for this job is in flight
-	turn     *dispatch.Task         // set while the pod prepares to claim the job from its lane
-	slot     *slots.Request         // the job's latest request, until its run is claimed
-	refusals uint8                  // changes that a full store has rejected since the last commit, up to terseAfterRefusals
-	lost     bool                   // another pod holds the entry; reset if this pod reads the entry again
+	outputs  map[uint64]jobtype.Output // output published by runs that are about to be recovered, by fencing token
+	change   *change                   // change that is in flight or whose result is unknown
+	inFlight bool                      // a store request for this job is in flight
+	turn     *dispatch.Task            // set while the pod prepares to claim the job from its lane
+	slot     *slots.Request            // the job's latest request, until its run is claimed
+	refusals uint8                     // changes that a full store has rejected since the last commit, up to terseAfterRefusals
+	lost     bool                      // another pod holds the entry; reset if this pod reads the entry again
 
 	definitionReads uint8  // see awaitDefinition
 	taker           string // the session to which the next change hands the job; see releaseWaitingJobs

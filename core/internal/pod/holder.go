@@ -8,9 +8,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/finder"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -90,7 +90,7 @@ func (h *holder) heldElsewhere(job *finder.Job, now clock.Micros) bool {
 	if job.Spec == nil || job.Spec.EveryPod != "" {
 		return false
 	}
-	if job.Spec.Overlap != jobdef.OverlapSkip && job.Spec.Overlap != jobdef.OverlapQueue {
+	if job.Spec.Overlap != jobtype.OverlapSkip && job.Spec.Overlap != jobtype.OverlapQueue {
 		return false
 	}
 	for i := range job.State.Runs {

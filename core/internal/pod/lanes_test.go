@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
@@ -331,7 +332,7 @@ func TestGroupsSleepUntilTheirRateWindowOpens(t *testing.T) {
 		reads.dues.Store(0)
 		reads.entries.Store(0)
 		time.Sleep(20 * time.Second)
-		survey, err := c.Client().Survey(t.Context(), core.SurveyQuery{})
+		survey, err := admin.New(c.Client()).Survey(t.Context(), admin.SurveyQuery{})
 		c.Must(err)
 		if rate := (reads.keys.Load() + reads.dues.Load()) / 20; rate > 20 || len(survey.OverdueTasks) > 0 || len(c.Ran("")) != 200 {
 			t.Errorf("%d reads a second after %d runs; overdue: %v", rate, len(c.Ran("")), survey.OverdueTasks)

@@ -47,13 +47,13 @@ func New(opts *Options, client *storeio.Client, stripes int, handlers map[string
 	pod.fleet = &fleetState{sessions: pod.sessions, assigner: assign.NewAssigner(stripes), unserved: map[string]clock.Micros{}}
 
 	names := slices.Sorted(maps.Keys(handlers))
+	pod.heartbeat = &heartbeat{opts: opts, clock: client.Clock, handlers: jobdef.WithCapabilities(names)}
 	connectReaders(pod, stripes, names)
 	connectScheduling(pod, handlers)
 
 	pod.outbox = outbox.New(outbox.Config{Client: client, Listener: host, Request: host.Request, Unreadable: pod.finder.ReportUnreadable})
 	pod.holder = &holder{session: pod.session, fleet: pod.fleet, finder: pod.finder, plan: pod.plan}
 	pod.everyPod = &everyPod{session: pod.session, accepted: map[string]time.Duration{}}
-	pod.heartbeat = &heartbeat{opts: opts, clock: client.Clock, handlers: jobdef.WithCapabilities(names)}
 	pod.env = step.Env{
 		TTL:         pod.session.ttl,
 		Alive:       pod.fleet.alive,
@@ -96,7 +96,15 @@ func connectReaders(pod *Pod, stripes int, handlers []string) {
 		OnJobs:   func(jobs []*finder.Job) { pod.inbox.reads.Send(pod.loop, jobs...) },
 		OnChange: pod.noteChange,
 	})
-	pod.status = &Status{Store: pod.store, filter: pod.filter, finder: pod.finder, sessions: pod.sessions, session: pod.session, clock: pod.clock}
+	pod.status = &Status{
+		Store:    pod.store,
+		filter:   pod.filter,
+		finder:   pod.finder,
+		sessions: pod.sessions,
+		session:  pod.session,
+		clock:    pod.clock,
+		latest:   &pod.heartbeat.status,
+	}
 }
 
 // connectScheduling creates the parts that decide what runs, and the runner.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/admin"
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
@@ -42,7 +44,7 @@ func TestClaimInFlightDuringAnOutageIsReturned(t *testing.T) {
 				c.Put(core.Job{ID: "job", Handler: "work", Schedule: core.At(time.Now().Add(2 * time.Second))})
 				armed.Store(true)
 				claim := <-delayed
-				if err := c.Client().Hold(t.Context(), core.Hold{Reason: "keeps the pod from claiming again at once"}); err != nil {
+				if err := admin.New(c.Client()).Hold(t.Context(), admintype.Hold{Reason: "keeps the pod from claiming again at once"}); err != nil {
 					t.Fatal(err)
 				}
 				time.AfterFunc(30*time.Second, func() { cut.Store(false) })
@@ -51,7 +53,7 @@ func TestClaimInFlightDuringAnOutageIsReturned(t *testing.T) {
 					t.Fatal(err)
 				}
 				time.Sleep(time.Minute)
-				if err := c.Client().EndHold(t.Context(), ""); err != nil {
+				if err := admin.New(c.Client()).EndHold(t.Context(), ""); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(time.Minute)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
@@ -29,7 +30,7 @@ func outputsOf(c *clustertest.Cluster) []core.Record {
 }
 
 // outputOf reads the output of a job's only live run through a separate client.
-func outputOf(c *clustertest.Cluster, id string) core.Output {
+func outputOf(c *clustertest.Cluster, id string) jobtype.Output {
 	c.T.Helper()
 	js := c.Job(id)
 	if len(js.Pending) != 1 {

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // reportChange emits the events for a committed state transition. It also starts any outbox delivery or
@@ -53,7 +54,7 @@ func (pod *Pod) deliverOutbox(job *heldJob, entries *step.ChainState) {
 // reportRefused emits an event for each completion that arrived too late to be recorded.
 func (pod *Pod) reportRefused(job *heldJob, effects *step.Effects, now clock.Reading) {
 	for range effects.Refused {
-		pod.host.Emit(report.Event{Kind: report.EventRefused, Time: now.Store.Time(), Trigger: step.Trigger{Job: job.Spec.ID}})
+		pod.host.Emit(jobtype.Event{Kind: jobtype.EventRefused, Time: now.Store.Time(), Trigger: jobtype.Trigger{Job: job.Spec.ID}})
 	}
 }
 
@@ -77,10 +78,10 @@ func (pod *Pod) reportUnserved(handler, key string, fire clock.Micros) {
 		return
 	}
 	job := strings.TrimPrefix(key, keyspace.JobPrefix)
-	pod.host.Emit(report.Event{
-		Kind:    report.EventUnserved,
+	pod.host.Emit(jobtype.Event{
+		Kind:    jobtype.EventUnserved,
 		Time:    now.Store.Time(),
-		Trigger: step.Trigger{Job: job, Fire: fire.Time()},
+		Trigger: jobtype.Trigger{Job: job, Fire: fire.Time()},
 		Err:     fmt.Errorf("no live pod has the handler %q, which job %s needs", handler, job),
 	})
 }

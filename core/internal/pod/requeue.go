@@ -5,11 +5,11 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/assign"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/plan"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // requeue schedules the next action for a job after its state has changed. The action is to write
@@ -169,7 +169,7 @@ func (job *heldJob) blockedFireDue() clock.Micros {
 		return 0
 	case job.Spec.AfterCompletion() && event.Type == step.EventFinished:
 		return event.At + job.Spec.Period()
-	case job.State.Cursor == 0 || job.Spec.Overlap == jobdef.OverlapAllow:
+	case job.State.Cursor == 0 || job.Spec.Overlap == jobtype.OverlapAllow:
 		return 0
 	}
 	return job.Spec.DueAt(job.State.Cursor)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -24,7 +25,7 @@ func TestEveryAttemptIsReported(t *testing.T) {
 		fire := time.Now().Add(2 * time.Second)
 		c.Put(core.Job{ID: "backup", Handler: "work", Schedule: core.At(fire), Retry: core.Retry{Max: 2, Delay: 10 * time.Second}})
 
-		check := func(where string, list []core.Attempt, want int) {
+		check := func(where string, list []jobtype.Attempt, want int) {
 			t.Helper()
 			if len(list) != want {
 				t.Fatalf("%s: %d attempts, want %d: %+v", where, len(list), want, list)

@@ -7,12 +7,11 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/dispatch"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/liveoutput"
-	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/runner"
 	"github.com/belfry-io/belfry/core/internal/slots"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A heldRun is a run that this pod has claimed.
@@ -31,7 +30,7 @@ type heldRun struct {
 
 // survivesDisconnect reports whether the run continues while its pod cannot reach the store.
 func (held *heldRun) survivesDisconnect() bool {
-	return held.Spec.Disconnect == jobdef.DisconnectContinue
+	return held.Spec.Disconnect == jobtype.DisconnectContinue
 }
 
 func (held *heldRun) hasStarted() bool {
@@ -100,11 +99,11 @@ func (pod *Pod) start(job *heldJob, run step.Run, session string, now clock.Read
 		pod.heartbeat.flows.Add(job.Spec.QueueName(), due, now.Store)
 		pod.heartbeat.activity.noteTaskStart(job.Spec, due, now.Store)
 	}
-	if pod.host.Wants(report.EventClaimed) {
-		pod.host.Emit(held.Event(report.EventClaimed, now.Store))
+	if pod.host.Wants(jobtype.EventClaimed) {
+		pod.host.Emit(held.Event(jobtype.EventClaimed, now.Store))
 	}
 	if run.Suspect() { // the pod may not live to report its end
-		event := held.Event(report.EventSuspect, now.Store)
+		event := held.Event(jobtype.EventSuspect, now.Store)
 		event.Err = fmt.Errorf("%d pods failed while they ran it", run.Takeovers)
 		pod.host.Emit(event)
 	}
@@ -139,7 +138,7 @@ func (pod *Pod) handleRunResult(result *runner.Result, now clock.Reading) {
 	}
 	if pod.runs[held.Run.Claim] != held { // the run was taken over, or the job's record is gone
 		if started {
-			pod.host.Emit(held.Event(report.EventRefused, now.Store))
+			pod.host.Emit(held.Event(jobtype.EventRefused, now.Store))
 		}
 		return
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/failover"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/report"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -66,9 +66,9 @@ func (pod *Pod) sessionHooks() fleet.Hooks {
 			return info
 		},
 		OnStoreError: func(err error) { pod.store.Failed(err) },
-		OnWrongClock: func(err error) { pod.host.Emit(report.Event{Kind: report.EventClock, Err: err}) },
+		OnWrongClock: func(err error) { pod.host.Emit(jobtype.Event{Kind: jobtype.EventClock, Err: err}) },
 		OnPeerDeath: func(session string, err error) {
-			pod.host.Emit(report.Event{Kind: report.EventPod, Session: session, Err: err})
+			pod.host.Emit(jobtype.Event{Kind: jobtype.EventPod, Session: session, Err: err})
 		},
 		OnView: func(v *fleet.View) {
 			pod.loop.Post(func(now clock.Reading) { pod.setView(v, now) })
@@ -79,13 +79,13 @@ func (pod *Pod) sessionHooks() fleet.Hooks {
 		OnOpen: func(session storetype.Session) {
 			pod.loop.Post(func(now clock.Reading) {
 				pod.newSession(session.ID, now) // first, so that a listener can already take a lock
-				pod.host.Emit(report.Event{Kind: report.EventSession, Session: session.ID})
+				pod.host.Emit(jobtype.Event{Kind: jobtype.EventSession, Session: session.ID})
 			})
 		},
 		OnLost: func(session string, err error) {
 			pod.loop.Post(func(now clock.Reading) {
 				pod.loseSession(session, err, now)
-				pod.host.Emit(report.Event{Kind: report.EventSession, Session: session, Err: err})
+				pod.host.Emit(jobtype.Event{Kind: jobtype.EventSession, Session: session, Err: err})
 			})
 		},
 	}

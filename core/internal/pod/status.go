@@ -2,6 +2,7 @@ package pod
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
@@ -24,6 +25,7 @@ type Status struct {
 	sessions *fleet.SessionManager
 	session  *ownSession // only its scope
 	clock    *clock.Clock
+	latest   *atomic.Pointer[podStatus]
 }
 
 // SessionID returns the session under which the pod claims triggers, or "" if it has none.
@@ -59,6 +61,12 @@ func (s *Status) Liveness(session string) step.Liveness {
 
 // Behind reports whether the pod holds overdue entries, so that other work should yield to claims.
 func (s *Status) Behind() bool { return s.finder.Load().Behind }
+
+// Backlogged reports whether tasks are waiting for the pod's workers.
+func (s *Status) Backlogged() bool {
+	status := s.latest.Load()
+	return status != nil && status.backlog
+}
 
 // Duty returns the status from which a duty's rule decides.
 func (s *Status) Duty() duty.Status {

@@ -3,16 +3,18 @@ package records
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/holdscope"
 )
 
 // MaintenancePoll is how often a pod reads the maintenance state and the move, in case a
@@ -21,11 +23,11 @@ const MaintenancePoll = 15 * time.Second
 
 // Maintenance lists the holds and cordons that are in effect.
 type Maintenance struct {
-	Holds   []Hold   `json:"holds"`
-	Cordons []Cordon `json:"cordons"`
+	Holds   []Hold             `json:"holds"`
+	Cordons []admintype.Cordon `json:"cordons"`
 
 	// Past lists the holds that ended last, because the notifier may not have run during them.
-	Past []HoldPeriod `json:"past,omitempty"`
+	Past []admintype.HoldPeriod `json:"past,omitempty"`
 
 	// The overrides have their own record, which [ReadMaintenance] reads too.
 	Overrides        Overrides `json:"-"`
@@ -35,23 +37,8 @@ type Maintenance struct {
 // maxPastHolds is the maximum length of [Maintenance.Past].
 const maxPastHolds = 16
 
-// A HoldPeriod is the time for which a hold was in effect.
-type HoldPeriod struct {
-	Queue  string    `json:"queue,omitempty"`
-	Strict bool      `json:"strict,omitempty"`
-	From   time.Time `json:"from"`
-	To     time.Time `json:"to"`
-}
-
-// A Hold stops new starts in one queue or in the whole fleet.
-type Hold struct {
-	Queue  string    `json:"queue,omitempty"`
-	Reason string    `json:"reason"`
-	Until  time.Time `json:"until,omitzero"`
-	Strict bool      `json:"-"` // also stops the monitoring jobs; see storedHold
-	Since  time.Time `json:"since,omitzero"`
-	By     string    `json:"by,omitempty"`
-}
+// A Hold is a hold with its stored encoding.
+type Hold admintype.Hold
 
 // holdFields has the fields of a Hold without its methods.
 type holdFields Hold
@@ -61,7 +48,8 @@ type holdFields Hold
 type storedHold struct {
 	holdFields
 
-	Monitoring bool `json:"monitoring,omitempty"`
+	Strict     struct{} `json:"strict,omitzero"` // hides the field of the Hold
+	Monitoring bool     `json:"monitoring,omitempty"`
 }
 
 // MarshalJSON returns the stored form of the hold.
@@ -78,17 +66,6 @@ func (h *Hold) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// A Cordon stops the pods with a given name from starting runs.
-type Cordon struct {
-	Pod    string    `json:"pod"`
-	Reason string    `json:"reason,omitempty"`
-	Since  time.Time `json:"since"`
-	By     string    `json:"by,omitempty"`
-}
-
-// Covers reports whether the hold applies to the queue.
-func (h *Hold) Covers(queue string) bool { return h.Queue == "" || h.Queue == queue }
-
 // Ended reports whether the hold has an end time and has reached it.
 func (h *Hold) Ended(now clock.Micros) bool {
 	return !h.Until.IsZero() && clock.FromTime(h.Until) <= now
@@ -96,17 +73,17 @@ func (h *Hold) Ended(now clock.Micros) bool {
 
 // OnHold reports whether the queue is on hold. m may be nil.
 func (m *Maintenance) OnHold(queue string, now clock.Micros) bool {
-	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return h.Covers(queue) && !h.Ended(now) })
+	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return (*admintype.Hold)(&h).Covers(queue) && !h.Ended(now) })
 }
 
 // OnStrictHold reports whether a hold also stops the queue's monitoring jobs. m may be nil.
 func (m *Maintenance) OnStrictHold(queue string, now clock.Micros) bool {
-	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return h.Strict && h.Covers(queue) && !h.Ended(now) })
+	return m != nil && slices.ContainsFunc(m.Holds, func(h Hold) bool { return h.Strict && (*admintype.Hold)(&h).Covers(queue) && !h.Ended(now) })
 }
 
 // Cordoned reports whether the named pod is cordoned. m may be nil.
 func (m *Maintenance) Cordoned(pod string) bool {
-	return m != nil && slices.ContainsFunc(m.Cordons, func(c Cordon) bool { return c.Pod == pod })
+	return m != nil && slices.ContainsFunc(m.Cordons, func(c admintype.Cordon) bool { return c.Pod == pod })
 }
 
 // Shortens reports whether a hold with the given end would end before the old one. A zero time is no end.
@@ -131,7 +108,7 @@ func (m *Maintenance) PutHold(h Hold, now clock.Micros) {
 
 // Remember adds a hold that has ended at the given time to m.Past.
 func (m *Maintenance) Remember(h *Hold, end time.Time) {
-	m.Past = append(m.Past, HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: end})
+	m.Past = append(m.Past, admintype.HoldPeriod{Queue: h.Queue, Strict: h.Strict, From: h.Since, To: end})
 	m.Past = m.Past[max(0, len(m.Past)-maxPastHolds):]
 }
 
@@ -159,8 +136,8 @@ func (m *Maintenance) NextEnd(now clock.Micros) clock.Micros {
 }
 
 // Scope returns the queues and the pods that are stopped at the given time.
-func (m *Maintenance) Scope(now clock.Micros) holdscope.Scope {
-	var scope holdscope.Scope
+func (m *Maintenance) Scope(now clock.Micros) admintype.HoldScope {
+	var scope admintype.HoldScope
 	for _, hold := range m.Holds {
 		if !hold.Ended(now) {
 			scope.Queues = append(scope.Queues, hold.Queue)
@@ -185,4 +162,19 @@ func ReadMaintenance(ctx context.Context, client *storeio.Client) (Maintenance, 
 	m.OverridesVersion = recs[1].Version
 	m.Overrides, err = DecodeShared[Overrides](&recs[1], move)
 	return m, move, err
+}
+
+// ErrLongerHold describes the hold that prevents a shorter one. Each of its arguments can be zero.
+func ErrLongerHold(until time.Time, by, reason string) error {
+	terms := "without an end"
+	if !until.IsZero() {
+		terms = "until " + clock.SecondText(clock.FromTime(until))
+	}
+	if by != "" {
+		terms += ", by " + by
+	}
+	if reason != "" {
+		terms += fmt.Sprintf(": %q", reason)
+	}
+	return fmt.Errorf("a longer hold %w (%s), so nothing has changed; end it first if you want to shorten it", errs.ErrExists, terms)
 }

@@ -5,33 +5,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // An Override is one setting of an operator (R54). It has either a Group or a Queue, and exactly one of
 // Limit, Rate and Hold.
-type Override struct {
-	Group string `json:"group,omitempty"`
-	Queue string `json:"queue,omitempty"`
-
-	Limit int         `json:"limit,omitempty"`
-	Rate  jobdef.Rate `json:"rate,omitzero"`
-	Hold  bool        `json:"hold,omitempty"`
-
-	Until  time.Time `json:"until,omitzero"`
-	Reason string    `json:"reason,omitempty"`
-	Since  time.Time `json:"since,omitzero"`
-	By     string    `json:"by,omitempty"`
-
-	// The value without an end that applies again after this one, if any.
-	ThenLimit int         `json:"then_limit,omitempty"`
-	ThenRate  jobdef.Rate `json:"then_rate,omitzero"`
-}
+type Override admintype.Override
 
 // ended reports whether the override has an end time and has reached it.
 func (o *Override) ended(now clock.Micros) bool {

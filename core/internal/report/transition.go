@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A Transition is a committed state transition. Both pods and clients derive their events about
@@ -23,7 +24,7 @@ type Transition struct {
 func (t *Transition) Report(listener Listener) {
 	for i := range t.Effects.Ended {
 		outcome := &t.Effects.Ended[i]
-		if outcome.Kind != step.Succeeded || listener.Wants(EventEnded) {
+		if outcome.Kind != jobtype.Succeeded || listener.Wants(jobtype.EventEnded) {
 			listener.Emit(t.outcomeEvent(outcome))
 		}
 	}
@@ -32,18 +33,18 @@ func (t *Transition) Report(listener Listener) {
 	}
 }
 
-func (t *Transition) outcomeEvent(outcome *step.EndedRun) Event {
-	event := Event{
-		Kind:    EventEnded,
+func (t *Transition) outcomeEvent(outcome *step.EndedRun) jobtype.Event {
+	event := jobtype.Event{
+		Kind:    jobtype.EventEnded,
 		Time:    t.At.Time(),
-		Outcome: *step.OutcomeOf(t.Spec, outcome, t.PodOf),
+		Outcome: step.OutcomeOf(t.Spec, outcome, t.PodOf).Outcome,
 		Handler: t.Spec.HandlerName(),
 		Attempt: outcome.Run.Attempt,
 		Token:   outcome.Run.Token,
 	}
 	event.Trigger = event.Outcome.Trigger
-	if outcome.Kind == step.SkippedMisfire || outcome.Kind == step.SkippedOverlap {
-		event.Kind = EventSkipped
+	if outcome.Kind == jobtype.SkippedMisfire || outcome.Kind == jobtype.SkippedOverlap {
+		event.Kind = jobtype.EventSkipped
 		return event
 	}
 	event.Err = attemptError(outcome.Err, outcome.Kind, cmp.Or(outcome.Error, outcome.Reason))
@@ -53,11 +54,11 @@ func (t *Transition) outcomeEvent(outcome *step.EndedRun) Event {
 	return event
 }
 
-func (t *Transition) retryEvent(run *step.RetriedRun) Event {
-	event := Event{
-		Kind:    EventRetry,
+func (t *Transition) retryEvent(run *step.RetriedRun) jobtype.Event {
+	event := jobtype.Event{
+		Kind:    jobtype.EventRetry,
 		Time:    t.At.Time(),
-		Trigger: step.Trigger{Job: t.Spec.ID, Fire: run.Fire.Time()},
+		Trigger: jobtype.Trigger{Job: t.Spec.ID, Fire: run.Fire.Time()},
 		Handler: t.Spec.HandlerName(),
 		Attempt: run.Attempt,
 		Retry:   run.Due.Time(),
@@ -71,15 +72,15 @@ func (t *Transition) retryEvent(run *step.RetriedRun) Event {
 
 // attemptError returns the handler's error. If an attempt was unsuccessful without one, it returns an
 // error that describes the outcome.
-func attemptError(returned error, kind step.OutcomeKind, text string) error {
+func attemptError(returned error, kind jobtype.OutcomeKind, text string) error {
 	switch {
-	case returned != nil && kind == step.TimedOut:
+	case returned != nil && kind == jobtype.TimedOut:
 		return errors.Join(returned, errs.ErrTimeout) // the handler has usually returned context.Canceled
-	case returned != nil, kind == step.Succeeded:
+	case returned != nil, kind == jobtype.Succeeded:
 		return returned
-	case kind == step.TimedOut:
+	case kind == jobtype.TimedOut:
 		return errs.ErrTimeout
-	case kind == step.Cancelled:
+	case kind == jobtype.Cancelled:
 		return errs.ErrCancelled
 	}
 	return errors.New(cmp.Or(text, kind.String()))

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // BenchmarkBurst measures the time from a shared fire time until all handlers have returned. This
@@ -39,12 +40,12 @@ func BenchmarkBurst(b *testing.B) {
 	})
 	r.Begin(b.Context())
 
-	done := step.State{Recent: []step.RecentOutcome{{Kind: step.Succeeded, Start: 1, End: 2}}}
+	done := step.State{Recent: []step.RecentOutcome{{Kind: jobtype.Succeeded, Start: 1, End: 2}}}
 	for b.Loop() {
 		b.StopTimer()
 		now := c.Now()
 		for i := range runs {
-			spec := jobdef.NewSpec(jobdef.Job{ID: strconv.Itoa(i), Handler: "work", Schedule: schedule.Every(time.Second)}, 1)
+			spec := jobdef.NewSpec(jobdef.Job{ID: strconv.Itoa(i), Handler: "work", Schedule: jobtype.Schedule(schedule.Every(time.Second))}, 1)
 			call := &Call{Spec: spec, Run: step.Run{Claim: spec.ID, Fire: now.Store + 50*clock.Millisecond}}
 			r.Add(call, &done, now)
 			r.Schedule(call, now)
@@ -58,5 +59,5 @@ func BenchmarkBurst(b *testing.B) {
 
 type silentListener struct{ report.Listener }
 
-func (silentListener) Wants(report.EventKind) bool { return false }
-func (silentListener) Emit(report.Event)           {}
+func (silentListener) Wants(jobtype.EventKind) bool { return false }
+func (silentListener) Emit(jobtype.Event)           {}

@@ -9,8 +9,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/liveoutput"
-	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A Handler performs one attempt of a run, and returns nil if it succeeded. It must not panic.
@@ -91,11 +91,11 @@ func (c *Call) Start() (at clock.Micros, decided bool) {
 }
 
 // Event returns an event about the call.
-func (c *Call) Event(kind report.EventKind, at clock.Micros) report.Event {
-	return report.Event{
+func (c *Call) Event(kind jobtype.EventKind, at clock.Micros) jobtype.Event {
+	return jobtype.Event{
 		Kind:    kind,
 		Time:    at.Time(),
-		Trigger: step.Trigger{Job: c.Spec.ID, Fire: c.Run.Fire.Time()},
+		Trigger: jobtype.Trigger{Job: c.Spec.ID, Fire: c.Run.Fire.Time()},
 		Handler: c.Spec.HandlerName(),
 		Attempt: c.Run.Attempt,
 		Token:   c.Run.Token,
@@ -110,7 +110,7 @@ func readyAt(spec *jobdef.Spec, state *step.State, run *step.Run) clock.Micros {
 		return run.PastAttempts[len(run.PastAttempts)-1].Next
 	case spec.Group != "" || spec.EveryPod != "" || run.Attempt > 1:
 		return run.At
-	case spec.Overlap == jobdef.OverlapAllow:
+	case spec.Overlap == jobtype.OverlapAllow:
 		return 0
 	}
 
@@ -120,7 +120,7 @@ func readyAt(spec *jobdef.Spec, state *step.State, run *step.Run) clock.Micros {
 		}
 	}
 	hasOlderOutcomes := state.Counts.Outcomes() > uint64(len(state.Recent))
-	mayHaveWaited := spec.Overlap != jobdef.OverlapSkip || run.Manual()
+	mayHaveWaited := spec.Overlap != jobtype.OverlapSkip || run.Manual()
 	if hasOlderOutcomes && mayHaveWaited {
 		return run.At // the previous run is too old to be in Recent
 	}

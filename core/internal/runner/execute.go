@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/admission"
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
-	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // execute performs one call on a worker goroutine.
@@ -33,8 +33,8 @@ func (r *Runner) execute(c *Call) {
 	c.started = now.Store
 	c.mu.Unlock()
 
-	if r.config.Listener.Wants(report.EventStarted) {
-		event := c.Event(report.EventStarted, now.Store)
+	if r.config.Listener.Wants(jobtype.EventStarted) {
+		event := c.Event(jobtype.EventStarted, now.Store)
 		event.Late = (now.Store - c.due).Duration()
 		event.Waited = min(event.Late, (max(c.ready, c.due) - c.due).Duration())
 		r.config.Listener.Emit(event)
@@ -98,22 +98,22 @@ func (r *Runner) callHandler(c *Call) *Failure {
 // failed if it was interrupted by a lost session, by the drain timeout or by the signal that also
 // stops its pod. In those cases the job's Recover policy decides what happens to the run.
 func (c *Call) resultOf(failed *Failure, at clock.Micros) Result {
-	result := Result{Call: c, Type: step.EventFinished, Claim: c.Run.Claim, Kind: step.Succeeded, Started: c.started, At: at}
+	result := Result{Call: c, Type: step.EventFinished, Claim: c.Run.Claim, Kind: jobtype.Succeeded, Started: c.started, At: at}
 	result.Output, result.Wrote = c.Output.Kept()
 	if failed == nil {
 		return result
 	}
 
-	result.Kind = step.Failed
+	result.Kind = jobtype.Failed
 	result.Err = failed.Err
 	result.Text = failed.Text
 	result.Permanent = failed.Permanent
 	result.After = failed.After
 	switch cause := context.Cause(c.ctx); {
 	case errors.Is(cause, errs.ErrTimeout):
-		result.Kind = step.TimedOut
+		result.Kind = jobtype.TimedOut
 	case errors.Is(cause, errs.ErrCancelled):
-		result.Kind = step.Cancelled
+		result.Kind = jobtype.Cancelled
 	case failed.Snooze:
 		result.Kind = step.Snoozed
 		result.Uncounted = true

@@ -18,6 +18,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Config holds what a runner needs from its pod.
@@ -128,7 +129,7 @@ func (r *Runner) Stop(c *Call, cause error, now clock.Reading) {
 	c.result = Result{Call: c, Last: true, Type: step.EventReturned, Claim: c.Run.Claim}
 	if errors.Is(cause, errs.ErrCancelled) {
 		c.result.Type = step.EventFinished
-		c.result.Kind = step.Cancelled
+		c.result.Kind = jobtype.Cancelled
 		c.result.At = now.Store
 	}
 	r.results.Send(r.config.Loop, &c.result)

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
@@ -49,7 +50,7 @@ func withRunner(t *testing.T, test func(*testing.T, testRunner)) {
 
 func (r testRunner) schedule(id string, dueIn clock.Micros) *Call {
 	now := r.clock.Now()
-	spec := jobdef.NewSpec(jobdef.Job{ID: id, Handler: "work", Schedule: schedule.Every(time.Hour)}, 1)
+	spec := jobdef.NewSpec(jobdef.Job{ID: id, Handler: "work", Schedule: jobtype.Schedule(schedule.Every(time.Hour))}, 1)
 	call := &Call{Spec: spec, Run: step.Run{Claim: id, Fire: now.Store + dueIn}}
 	r.Add(call, &step.State{}, now)
 	r.Schedule(call, now)

@@ -10,9 +10,9 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/fleet"
-	"github.com/belfry-io/belfry/core/internal/report"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 const (
@@ -101,7 +101,7 @@ func (r *Runner) reportStuck(runs []*Call, now clock.Reading) {
 		var profile strings.Builder
 		_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // a Builder returns no error
 		for _, c := range runs {
-			event := c.Event(report.EventStuck, now.Store)
+			event := c.Event(jobtype.EventStuck, now.Store)
 			event.Took = (now.Store - c.started).Duration()
 			event.Err = fmt.Errorf("the handler is stuck in:\n%s", stackOf(profile.String(), c.Run.Claim))
 			r.config.Listener.Emit(event)
@@ -127,7 +127,7 @@ func stackOf(profile, claim string) string {
 	if len(own)+len(started) == 0 {
 		return "an unknown place"
 	}
-	return cliptext.Head(strings.Join(append(own, started...), "\n"), maxStackBytes)
+	return textutil.Head(strings.Join(append(own, started...), "\n"), maxStackBytes)
 }
 
 // framesOf returns the function and the source line of each frame above those of the pod.

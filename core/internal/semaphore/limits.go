@@ -6,12 +6,13 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // An Override holds what operators have set for a group or a queue (R54). A zero field overrides nothing.
 type Override struct {
 	Limit     int
-	Rate      jobdef.Rate
+	Rate      jobtype.Rate
 	RateSince clock.Micros // a queue's Rate counts the starts from this time on
 	Hold      bool
 
@@ -22,7 +23,7 @@ type Override struct {
 // Limits are the conditions under which a run gets a slot.
 type Limits struct {
 	Limit int
-	Rate  jobdef.Rate
+	Rate  jobtype.Rate
 	Hold  bool
 
 	RateOverridden bool
@@ -34,7 +35,7 @@ type Limits struct {
 // OwnLimits are the limits in a job's definition.
 type OwnLimits struct {
 	Limit   int
-	Rate    jobdef.Rate
+	Rate    jobtype.Rate
 	Ordered bool
 }
 

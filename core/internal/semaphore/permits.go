@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A permit allows one task of a queue with a rate to start. It is a pending slot that belongs to no
@@ -38,7 +38,7 @@ const paceBurst = 500 * time.Millisecond
 
 // tokensPerSecond stays slightly below a rate whose starts the log must merge. Merged starts leave the
 // window late and all at once, so a full window would stop the queue for up to 1/32 of its length.
-func tokensPerSecond(rate jobdef.Rate) float64 {
+func tokensPerSecond(rate jobtype.Rate) float64 {
 	speed := float64(rate.Starts) / rate.Per.Seconds()
 	if rate.Starts > maxStartCounts {
 		speed *= 1 - 2.0/maxStartCounts
@@ -46,14 +46,14 @@ func tokensPerSecond(rate jobdef.Rate) float64 {
 	return speed
 }
 
-func timeToEarn(tokens float64, rate jobdef.Rate) clock.Micros {
+func timeToEarn(tokens float64, rate jobtype.Rate) clock.Micros {
 	return clock.Micros(math.Ceil(tokens / tokensPerSecond(rate) * float64(clock.Second)))
 }
 
-func maxTokens(rate jobdef.Rate) float64 { return 1 + tokensPerSecond(rate)*paceBurst.Seconds() }
+func maxTokens(rate jobtype.Rate) float64 { return 1 + tokensPerSecond(rate)*paceBurst.Seconds() }
 
 // advance returns the bucket at now, with the tokens of returned permits.
-func (p Pace) advance(rate jobdef.Rate, now clock.Micros, returned int) Pace {
+func (p Pace) advance(rate jobtype.Rate, now clock.Micros, returned int) Pace {
 	earned := max(0, now-p.At).Duration().Seconds() * tokensPerSecond(rate)
 	p.Tokens = min(p.Tokens+earned+float64(returned), maxTokens(rate))
 	p.At = now

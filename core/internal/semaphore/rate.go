@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // StartLogs holds a group's recent starts. An override has its own log, so that it neither erases nor
@@ -45,13 +45,13 @@ func (logs *StartLogs) LogOf(limits *Limits) StartLog {
 
 // Counted returns the number of logged starts that count towards the rate that is in effect. Unless that
 // is an override, it also returns the shared rate that has the fewest starts left.
-func (logs *StartLogs) Counted(o Override, now clock.Micros) (starts int, shared jobdef.Rate) {
+func (logs *StartLogs) Counted(o Override, now clock.Micros) (starts int, shared jobtype.Rate) {
 	limits := logs.Apply(o.Apply(OwnLimits{Limit: 1}), 0, now)
 	if !limits.RateOverridden {
 		shared = limits.Rate
 	}
 	log := logs.LogOf(&limits)
-	starts, _ = log.Within(jobdef.Rate{Per: cmp.Or(shared.Per, log.Window.Duration())}, now)
+	starts, _ = log.Within(jobtype.Rate{Per: cmp.Or(shared.Per, log.Window.Duration())}, now)
 	return starts, shared
 }
 
@@ -99,7 +99,7 @@ func (logs *StartLogs) setOverrideWindow(per time.Duration, now clock.Micros) {
 // knownStarts returns the entries of the log that has the most starts in a window.
 func (logs *StartLogs) knownStarts(per time.Duration, now clock.Micros) []StartCount {
 	count := func(log *StartLog) int {
-		n, _ := log.Within(jobdef.Rate{Per: per}, now)
+		n, _ := log.Within(jobtype.Rate{Per: per}, now)
 		return n
 	}
 	all := logs.all()
@@ -212,7 +212,7 @@ func mergeClosest(entries []StartCount) []StartCount {
 }
 
 // admits reports whether rate allows one more start at now, after others that are not logged yet.
-func (l StartLog) admits(rate jobdef.Rate, now clock.Micros, others int) bool {
+func (l StartLog) admits(rate jobtype.Rate, now clock.Micros, others int) bool {
 	if rate.IsZero() {
 		return true
 	}
@@ -222,7 +222,7 @@ func (l StartLog) admits(rate jobdef.Rate, now clock.Micros, others int) bool {
 
 // Within returns the number of starts in the rate's window that ends at now. It also returns when
 // the oldest of them leaves the window, or 0 if there is none.
-func (l StartLog) Within(rate jobdef.Rate, now clock.Micros) (n int, expiry clock.Micros) {
+func (l StartLog) Within(rate jobtype.Rate, now clock.Micros) (n int, expiry clock.Micros) {
 	for _, e := range slices.Backward(l.Entries) {
 		if end := e.At + clock.FromDuration(rate.Per); end > now {
 			n += e.N
@@ -234,7 +234,7 @@ func (l StartLog) Within(rate jobdef.Rate, now clock.Micros) (n int, expiry cloc
 
 // RetryAt returns when a refused request should be repeated because of its rate limit, or 0 if it
 // has none.
-func (l StartLog) RetryAt(rate jobdef.Rate, now clock.Micros) clock.Micros {
+func (l StartLog) RetryAt(rate jobtype.Rate, now clock.Micros) clock.Micros {
 	if rate.IsZero() {
 		return 0
 	}

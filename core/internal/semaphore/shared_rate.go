@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // SharedRates are the rates that the members of a group have requested recently. Each of them applies
@@ -15,7 +15,7 @@ type SharedRates []SharedRate
 
 // A SharedRate is one of the [SharedRates].
 type SharedRate struct {
-	Rate  jobdef.Rate  `json:"rate"`
+	Rate  jobtype.Rate `json:"rate"`
 	Until clock.Micros `json:"until"`
 	Job   string       `json:"job,omitempty"` // the job that has the rate; "" for a task
 }
@@ -64,7 +64,7 @@ func (rates SharedRates) with(rate SharedRate) SharedRates {
 	return rates[:min(len(rates), maxSharedRates)]
 }
 
-func (rates SharedRates) index(rate jobdef.Rate) int {
+func (rates SharedRates) index(rate jobtype.Rate) int {
 	return slices.IndexFunc(rates, func(r SharedRate) bool { return r.Rate == rate })
 }
 
@@ -92,7 +92,7 @@ func (rates SharedRates) of(limits Limits, due, now clock.Micros) iter.Seq[Share
 // Apply returns the limits of a run that became due at the given time. Their rate is the run's own or a
 // shared one, whichever has the fewest starts left, so a start that fits into it fits into all.
 func (logs *StartLogs) Apply(limits Limits, due, now clock.Micros) Limits {
-	left := func(rate jobdef.Rate) int {
+	left := func(rate jobtype.Rate) int {
 		started, _ := logs.Starts.Within(rate, now)
 		return rate.Starts - started
 	}

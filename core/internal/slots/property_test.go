@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -28,9 +28,9 @@ var (
 	groupLimits = map[string]semaphore.OwnLimits{
 		"serial": {Limit: 1},
 		"wide":   {Limit: 3},
-		"rated":  {Limit: 2, Rate: jobdef.Rate{Starts: 2, Per: time.Second}},
+		"rated":  {Limit: 2, Rate: jobtype.Rate{Starts: 2, Per: time.Second}},
 	}
-	queueLimit = jobdef.Rate{Starts: 5, Per: time.Second}
+	queueLimit = jobtype.Rate{Starts: 5, Per: time.Second}
 )
 
 // TestProperties runs three pods against a faulty store. A pod wakes only for its own events, for a
@@ -332,7 +332,7 @@ func (s *simulation) store(p *simPod, w *Write, op *storetype.Op) bool {
 	return true
 }
 
-func (s *simulation) noteStart(name string, rate jobdef.Rate) {
+func (s *simulation) noteStart(name string, rate jobtype.Rate) {
 	s.logf("a run starts in %s", name)
 	now, earlier := s.now().Store, s.starts[name]
 	if !rate.IsZero() && len(earlier) >= rate.Starts {

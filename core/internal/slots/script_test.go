@@ -11,11 +11,11 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -198,7 +198,7 @@ func (s *script) apply(t *testing.T, d *datadriven.TestData) {
 	if len(d.CmdArgs) > 0 && len(d.CmdArgs[0].Vals) == 0 {
 		word = d.CmdArgs[0].Key
 	}
-	rate := jobdef.Rate{Starts: argument[int](t, d, "rate"), Per: millis(t, d, "per")}
+	rate := jobtype.Rate{Starts: argument[int](t, d, "rate"), Per: millis(t, d, "per")}
 
 	switch d.Cmd {
 	case "reset":
@@ -250,7 +250,7 @@ func (s *script) apply(t *testing.T, d *datadriven.TestData) {
 	}
 }
 
-func (s *script) ask(t *testing.T, d *datadriven.TestData, p *scriptPod, rate jobdef.Rate) {
+func (s *script) ask(t *testing.T, d *datadriven.TestData, p *scriptPod, rate jobtype.Rate) {
 	t.Helper()
 	name := d.CmdArgs[0].Key
 	if s.runs[name] == nil {

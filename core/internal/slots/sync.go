@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/semaphore"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 const (
@@ -241,7 +241,7 @@ func (w *Write) effectiveLimits(i int, now clock.Micros) semaphore.Limits {
 
 // addSlot adds a slot that was requested with the given limits, and granted under the given rate. The
 // request may have ended or changed during the write.
-func (t *Table) addSlot(r *Request, limits semaphore.Limits, rate jobdef.Rate) {
+func (t *Table) addSlot(r *Request, limits semaphore.Limits, rate jobtype.Rate) {
 	g := r.group
 	if r.stage == pending && r.limits == limits {
 		r.counted = !rate.IsZero()

@@ -3,6 +3,7 @@ package step
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A job with an "after completion" schedule has at most one fire time, which is its cursor. The job
@@ -32,7 +33,7 @@ func (s *stepper) fireAfterCompletion(t clock.Micros) clock.Micros {
 	}
 	earliest := max(t, s.skippedThrough()) + 1
 	if start := s.state.intervalStart(); start != 0 {
-		earliest = max(earliest, start+s.spec.Schedule.CompletionInterval())
+		earliest = max(earliest, start+s.spec.FireSchedule().CompletionInterval())
 	}
 	return s.spec.FirstAllowed(earliest)
 }
@@ -90,7 +91,7 @@ func (s *stepper) prepareInterval(next *jobdef.Spec) {
 // span.
 func (s *stepper) skipCompletionFire(span skipRange, reason string) {
 	if s.state.Cursor != 0 && s.state.Cursor <= span.Through {
-		s.skipRange(s.state.Cursor, 1, SkippedMisfire, reason)
+		s.skipRange(s.state.Cursor, 1, jobtype.SkippedMisfire, reason)
 		s.resetCursor(span.Through)
 	}
 	s.effects.Changed = true // during a run, only the range is stored
@@ -105,7 +106,7 @@ func (state *State) AwaitsCompletion(spec *jobdef.Spec) bool {
 	if !spec.AfterCompletion() || spec.Exhausted(state.Claimed) {
 		return false
 	}
-	return spec.FirstAllowed(max(state.Last, state.Manual)+spec.Schedule.CompletionInterval()) != 0
+	return spec.FirstAllowed(max(state.Last, state.Manual)+spec.FireSchedule().CompletionInterval()) != 0
 }
 
 // Finished reports whether the job is enabled but has no fire times left.

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -24,7 +25,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 			for n := range 15 {
 				for i := range runs {
 					s.state.Runs[i].Claim = "s1.1"
-					s.scheduleRetry(i, PastAttempt{Kind: Failed, Start: 1, End: clock.Micros(n*runs + i + 1), Error: "first " + text, Output: text + " last"}, 2, &RunResult{})
+					s.scheduleRetry(i, PastAttempt{Kind: jobtype.Failed, Start: 1, End: clock.Micros(n*runs + i + 1), Error: "first " + text, Output: text + " last"}, 2, &RunResult{})
 				}
 			}
 			name := fmt.Sprintf("%d runs, text of %d", runs, len(text))
@@ -59,7 +60,7 @@ func TestAttemptsKnowTheirPods(t *testing.T) {
 	for n := range 3 {
 		for i := range s.state.Runs {
 			s.state.Runs[i].Claim = fmt.Sprintf("0123456789abcd%02d.1", i)
-			s.scheduleRetry(i, PastAttempt{Kind: Failed, Start: clock.Day, End: clock.Day + clock.Micros(n), Error: long, Output: long}, clock.Day, &RunResult{})
+			s.scheduleRetry(i, PastAttempt{Kind: jobtype.Failed, Start: clock.Day, End: clock.Day + clock.Micros(n), Error: long, Output: long}, clock.Day, &RunResult{})
 		}
 	}
 	for i := range s.state.Runs {
@@ -82,7 +83,7 @@ func TestAttemptsOfAnEndedRunAreDropped(t *testing.T) {
 	if err != nil || len(st.Runs) != 1 || len(st.Runs[0].PastAttempts) != 1 {
 		t.Fatalf("decodeState = %+v, %v", st, err)
 	}
-	want := PastAttempt{Attempt: 1, Kind: Failed, Session: "s1", Start: 7000001, End: 7000002, Next: 9000000, Error: "exit status 3", Output: "disk full"}
+	want := PastAttempt{Attempt: 1, Kind: jobtype.Failed, Session: "s1", Start: 7000001, End: 7000002, Next: 9000000, Error: "exit status 3", Output: "disk full"}
 	if got := st.Runs[0].PastAttempts[0]; got != want {
 		t.Errorf("got %+v\nwant %+v", got, want)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -34,16 +35,16 @@ func linksOf(spec *jobdef.Spec) downstreamLinks {
 }
 
 // triggeredBy returns the jobs that an outcome triggers, sorted and without duplicates.
-func (l downstreamLinks) triggeredBy(kind OutcomeKind) []string {
+func (l downstreamLinks) triggeredBy(kind jobtype.OutcomeKind) []string {
 	var ids []string
 	switch kind {
-	case Succeeded:
+	case jobtype.Succeeded:
 		ids = slices.Concat(l.success, l.end)
-	case Failed, TimedOut, Lost:
+	case jobtype.Failed, jobtype.TimedOut, jobtype.Lost:
 		ids = slices.Concat(l.failure, l.end)
-	case Cancelled:
+	case jobtype.Cancelled:
 		ids = slices.Clone(l.end)
-	case SkippedMisfire, SkippedOverlap: // a skip triggers nothing
+	case jobtype.SkippedMisfire, jobtype.SkippedOverlap: // a skip triggers nothing
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
@@ -73,7 +74,7 @@ func (s *stepper) editChain() *ChainState {
 // addToOutbox adds an outbox entry if the outcome triggers downstream jobs. If ended corrects an
 // earlier outcome, corrects is the kind of that outcome; otherwise it is 0. A run that was never
 // claimed triggers nothing.
-func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
+func (s *stepper) addToOutbox(ended *EndedRun, corrects jobtype.OutcomeKind) {
 	mayHaveLinks := s.spec.HasDownstream() || ended.Run.Retired != nil
 	neverClaimed := ended.Session == "" && len(ended.Run.PastAttempts) == 0
 	if !mayHaveLinks || neverClaimed {
@@ -94,17 +95,17 @@ func (s *stepper) addToOutbox(ended *EndedRun, corrects OutcomeKind) {
 	item.To = l.targets(&item)
 	s.appendToOutbox(item)
 
-	if corrects != 0 && ended.Kind == Succeeded {
+	if corrects != 0 && ended.Kind == jobtype.Succeeded {
 		forJoins := item
-		forJoins.Corrects = Succeeded
-		forJoins.To = slices.DeleteFunc(l.triggeredBy(Succeeded), func(id string) bool { return slices.Contains(item.To, id) })
+		forJoins.Corrects = jobtype.Succeeded
+		forJoins.To = slices.DeleteFunc(l.triggeredBy(jobtype.Succeeded), func(id string) bool { return slices.Contains(item.To, id) })
 		s.appendToOutbox(forJoins)
 	}
 }
 
 // onlyForJoins reports whether the entry carries a late success to the jobs that the corrected
 // outcome has already triggered. Those jobs must not run again, but a join still needs the success.
-func (e *outboxEntry) onlyForJoins() bool { return e.Corrects == Succeeded }
+func (e *outboxEntry) onlyForJoins() bool { return e.Corrects == jobtype.Succeeded }
 
 // appendToOutbox gives an entry its ID and stores it, unless it has no downstream jobs.
 func (s *stepper) appendToOutbox(item outboxEntry) {
@@ -194,10 +195,10 @@ type downstreamRun struct {
 	ID             clock.Micros
 	nominal        clock.Micros
 	Origin         origin
-	kind           OutcomeKind // the outcome of the upstream run
-	partial        bool        // the upstream job runs on every pod, and this run does not complete a success on all of them
-	onlyForJoins   bool        // see outboxEntry.onlyForJoins
-	cycleExhausted bool        // the run would continue a cycle that has used up maxCycleRuns
+	kind           jobtype.OutcomeKind // the outcome of the upstream run
+	partial        bool                // the upstream job runs on every pod, and this run does not complete a success on all of them
+	onlyForJoins   bool                // see outboxEntry.onlyForJoins
+	cycleExhausted bool                // the run would continue a cycle that has used up maxCycleRuns
 }
 
 // nominalTime returns the time that the upstream run was for.
@@ -275,13 +276,13 @@ func (s *stepper) acceptRun(delivery *Delivery, run *downstreamRun) bool {
 func (s *stepper) queueDownstream(delivery *Delivery, run *downstreamRun) bool {
 	switch {
 	case s.state.Mode == ModePaused:
-		s.skipDownstream(run, SkippedMisfire, "paused"+reasonSuffix(s.state.PauseReason))
+		s.skipDownstream(run, jobtype.SkippedMisfire, "paused"+reasonSuffix(s.state.PauseReason))
 	case run.cycleExhausted:
-		s.skipDownstream(run, SkippedOverlap, fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns))
+		s.skipDownstream(run, jobtype.SkippedOverlap, fmt.Sprintf("the jobs form a cycle, which ends after %d runs", maxCycleRuns))
 	case !s.state.QueueFull():
 		s.addDownstream(run)
 	case delivery.deadlock || simswitch.BreakBackpressure:
-		s.skipDownstream(run, SkippedOverlap, "the jobs form a cycle and all of their queues are full")
+		s.skipDownstream(run, jobtype.SkippedOverlap, "the jobs form a cycle and all of their queues are full")
 	default:
 		return false
 	}
@@ -294,14 +295,14 @@ func (s *stepper) addDownstream(run *downstreamRun) int {
 		Fire:    s.manualFire(),
 		Nominal: run.nominalTime(),
 		Attempt: 1,
-		Cause:   CauseManual,
+		Cause:   jobtype.CauseManual,
 		Due:     s.env.Now,
 		Origin:  &run.Origin,
 	})
 }
 
 // skipDownstream records a downstream run as skipped.
-func (s *stepper) skipDownstream(run *downstreamRun, kind OutcomeKind, reason string) {
+func (s *stepper) skipDownstream(run *downstreamRun, kind jobtype.OutcomeKind, reason string) {
 	i := s.addDownstream(run)
 	s.end(i, EndedRun{
 		Kind:   kind,
@@ -311,11 +312,11 @@ func (s *stepper) skipDownstream(run *downstreamRun, kind OutcomeKind, reason st
 }
 
 // Trigger returns the Trigger of the upstream run, or the zero Trigger if o is nil.
-func (o *origin) Trigger() Trigger {
+func (o *origin) Trigger() jobtype.Trigger {
 	if o == nil {
-		return Trigger{}
+		return jobtype.Trigger{}
 	}
-	return Trigger{Job: o.job, Fire: o.fire.Time()}
+	return jobtype.Trigger{Job: o.job, Fire: o.fire.Time()}
 }
 
 // UndeliveredRuns counts the entries of the outbox by downstream job. The job must have an outbox.

@@ -1,9 +1,11 @@
 package step
 
 import (
+	"github.com/belfry-io/belfry/core/internal/content"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // MaxCheckpoint is the maximum size of a checkpoint in bytes.
@@ -40,9 +42,9 @@ func (s *stepper) fenced(saved *Checkpoint) bool {
 }
 
 // Payload returns a copy of the saved data, which is empty if c is nil.
-func (c *Checkpoint) Payload() jobdef.Payload {
+func (c *Checkpoint) Payload() jobtype.Payload {
 	if c == nil {
-		return jobdef.Payload{}
+		return jobtype.Payload{}
 	}
-	return jobdef.Bytes(c.Data)
+	return jobdef.PayloadOf(content.Bytes(c.Data))
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // claimAll claims every run that can start. Runs that already wait go first, followed by scheduled
@@ -41,7 +41,7 @@ func (s *stepper) claimDue() {
 			continue
 		}
 
-		cause := CauseSchedule
+		cause := jobtype.CauseSchedule
 		if s.isMisfire(s.state.Cursor, due) {
 			run, again := s.misfire()
 			if again {
@@ -50,7 +50,7 @@ func (s *stepper) claimDue() {
 			if !run {
 				return
 			}
-			cause = CauseMisfire
+			cause = jobtype.CauseMisfire
 		}
 
 		canClaimOrQueue := s.free > 0 || s.env.GroupWait != 0
@@ -93,10 +93,10 @@ func (s *stepper) claimWaiting(selected func(*Run) bool) {
 			continue
 		}
 		if s.declines(r) {
-			s.env.CanRun = s.spec.Overlap == jobdef.OverlapAllow // otherwise no later run may pass it
+			s.env.CanRun = s.spec.Overlap == jobtype.OverlapAllow // otherwise no later run may pass it
 			continue
 		}
-		if r.queuedManual() && s.spec.Overlap != jobdef.OverlapAllow {
+		if r.queuedManual() && s.spec.Overlap != jobtype.OverlapAllow {
 			s.state.BusySince = max(s.state.BusySince, s.env.Now)
 		}
 		if s.spec.Group == "" { // the wait for a group slot counts as part of the run
@@ -118,7 +118,7 @@ func (s *stepper) declines(run *Run) bool {
 
 // claimCursor claims the fire time at the cursor. If the run cannot start yet, for example because
 // its concurrency group has no free slot, it is queued instead.
-func (s *stepper) claimCursor(cause Cause, due clock.Micros) {
+func (s *stepper) claimCursor(cause jobtype.Cause, due clock.Micros) {
 	backlogBeforeOverlaps := s.behind && due <= s.state.BusySince
 	if s.activeRuns() == 0 && !backlogBeforeOverlaps {
 		// Fire times that were due before this claim are backlog. The exception is fire times that
@@ -148,7 +148,7 @@ func (s *stepper) lead() clock.Micros {
 		return 0
 	case s.spec.EveryPod != "" && s.activeRuns() > 0:
 		return 0
-	case s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.state.Runs, manualDue):
+	case s.spec.Overlap != jobtype.OverlapAllow && slices.ContainsFunc(s.state.Runs, manualDue):
 		return 0
 	}
 	return s.env.Lead
@@ -156,7 +156,7 @@ func (s *stepper) lead() clock.Micros {
 
 // add queues a run for the fire time at the cursor, and advances the cursor. It returns false if a
 // skip request covers the fire time.
-func (s *stepper) add(cause Cause) bool {
+func (s *stepper) add(cause jobtype.Cause) bool {
 	if s.applySkips() {
 		return false
 	}

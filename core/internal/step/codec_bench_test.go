@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // fastJob returns the state of a job that fires every few seconds, with one live run and five
@@ -19,7 +20,7 @@ func fastJob() State {
 	for i := range clock.Micros(5) {
 		fire := at - (5-i)*5*clock.Second
 		st.Recent = append(st.Recent, RecentOutcome{
-			Fire: fire, Kind: Succeeded, Count: 1, Attempt: 1, Start: fire + clock.Millisecond, End: fire + (20+i)*clock.Millisecond,
+			Fire: fire, Kind: jobtype.Succeeded, Count: 1, Attempt: 1, Start: fire + clock.Millisecond, End: fire + (20+i)*clock.Millisecond,
 		})
 	}
 	return st

@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -117,7 +118,7 @@ func (r *Run) codeFields(c *format.Coder, rev uint64, base clock.Micros) {
 	c.Time(&r.Nominal, base)
 	format.Count(c, &r.Attempt, 1, maxAttempt)
 	format.Count(c, &r.Takeovers, 0, maxStoredCount)
-	format.Count(c, &r.Cause, 0, CauseBackfill)
+	format.Count(c, &r.Cause, 0, jobtype.CauseBackfill)
 	c.Text(&r.Claim) // not packed, because pods search states for their session
 	format.Near(c, &r.Token, rev)
 	c.Time(&r.At, base)
@@ -126,7 +127,7 @@ func (r *Run) codeFields(c *format.Coder, rev uint64, base clock.Micros) {
 	format.Int(c, &r.Uncounted, 0)
 	for past := range format.Items(c, &r.PastAttempts, simswitch.StoredRuns*maxPastAttempts) {
 		format.Count(c, &past.Attempt, 1, maxStoredCount)
-		format.Count(c, &past.Kind, Failed, SkippedOverlap)
+		format.Count(c, &past.Kind, jobtype.Failed, jobtype.SkippedOverlap)
 		c.ID(&past.Session)
 		c.Time(&past.Start, base)
 		c.Time(&past.End, base)
@@ -150,7 +151,7 @@ func (o *RecentOutcome) codeFields(c *format.Coder, base clock.Micros) {
 		c.Require(o.End > 0)
 	}
 	c.Time(&o.Through, base)
-	format.Count(c, &o.Kind, Succeeded, SkippedOverlap)
+	format.Count(c, &o.Kind, jobtype.Succeeded, jobtype.SkippedOverlap)
 	format.Count(c, &o.Count, 1, min(1<<53, math.MaxInt))
 	format.Count(c, &o.Attempt, 1, maxStoredCount)
 	c.ID(&o.Session)

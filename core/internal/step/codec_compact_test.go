@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/belfry-io/belfry/core/internal/errs"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // checkCompact checks that a state reads the same from both encodings, whether its progress is stored
@@ -38,7 +39,7 @@ func goldenCompact() (State, []byte) {
 	st.Epoch, st.Lane, st.Place = "2026-01-01-SJ3SU4KQEAODKLTC", "mail", Place{1767225600000000, 1767225600000001, placeTimed}
 	st.SpecRev, st.Backfills, st.Chain = 1767225600000000, nil, nil
 	st.Runs[0].Origin, st.Runs[0].Uncounted = nil, 1
-	st.Runs[0].PastAttempts = []PastAttempt{{2, Lost, "rjul45ih0r0bghdr", 1767225600000001, 1767225600000002, 1767225600000003, "error", "output"}}
+	st.Runs[0].PastAttempts = []PastAttempt{{2, jobtype.Lost, "rjul45ih0r0bghdr", 1767225600000001, 1767225600000002, 1767225600000003, "error", "output"}}
 	st.streak = streakMark{Streak{2, 1767225600000000, true}, 3, 4} // unkeyed, so that a new field fails to compile
 	b, _ := hex.DecodeString("b1ff808082e288d2a30636db4dbafb4d7ed35f92277494e0a40400e0ca4c544308086d61696cb502046131046132f5120672756e06616e" +
 		"6ee807fd0202ff0a0e06818082e288d2a306ff10123a0ed420fe0608047d02ffff83af5f040206ff0a73372e3432f601900390ddc40910" +

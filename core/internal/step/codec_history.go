@@ -5,8 +5,9 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 func HistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) string) []storetype.Entry {
 	keep := spec.HistorySize()
 	if len(outcomes) > storetype.MaxEntries { // first drop the details of runs that never started
-		outcomes = slices.DeleteFunc(slices.Clone(outcomes), func(o EndedRun) bool { return o.Run.Fresh() && o.Kind != Lost })
+		outcomes = slices.DeleteFunc(slices.Clone(outcomes), func(o EndedRun) bool { return o.Run.Fresh() && o.Kind != jobtype.Lost })
 	}
 	outcomes = outcomes[max(0, len(outcomes)-storetype.MaxEntries):]
 
@@ -32,12 +33,12 @@ func HistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) 
 	var entries []storetype.Entry // in reverse order
 	for i := range slices.Backward(outcomes) {
 		o := &outcomes[i]
-		hasDestination := keep != 0 || o.Kind != Succeeded // the history or the incident list
+		hasDestination := keep != 0 || o.Kind != jobtype.Succeeded // the history or the incident list
 		if !o.hasDetails() || !hasDestination {
 			continue
 		}
 		out := OutcomeOf(spec, o, pod)
-		entry := storetype.Entry{Slot: SlotOf(o.Seq, max(keep, 1)), Time: o.End.Time(), Incident: o.Kind != Succeeded}
+		entry := storetype.Entry{Slot: SlotOf(o.Seq, max(keep, 1)), Time: o.End.Time(), Incident: o.Kind != jobtype.Succeeded}
 		if entry.Incident && spec.IsTask() {
 			out.Queue, out.Group = spec.QueueName(), spec.Group
 		}
@@ -59,10 +60,10 @@ func HistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) 
 // SlotOf returns the slot of outcome number seq in a ring buffer of keep entries.
 func SlotOf(seq uint64, keep int) int { return int(seq % uint64(keep)) }
 
-// OutcomeOf converts ended to an [Outcome]. The pod function returns the pod name for a session, or
+// OutcomeOf converts ended to an [jobtype.Outcome]. The pod function returns the pod name for a session, or
 // "" if the name is unknown.
-func OutcomeOf(spec *jobdef.Spec, ended *EndedRun, pod func(session string) string) *Outcome {
-	out := &Outcome{
+func OutcomeOf(spec *jobdef.Spec, ended *EndedRun, pod func(session string) string) *StoredOutcome {
+	out := &StoredOutcome{
 		Job: spec.ID, Fire: ended.Run.Fire.Time(),
 		Count:    ended.Count,
 		Kind:     ended.Kind,
@@ -80,7 +81,7 @@ func OutcomeOf(spec *jobdef.Spec, ended *EndedRun, pod func(session string) stri
 		Wrote:    ended.Wrote,
 		Params:   ended.Run.Params,
 		Pod:      pod(ended.Session),
-		Attempts: AttemptsOf(&ended.Run, pod),
+		Attempts: jobtype.AttemptsOf(AttemptsOf(&ended.Run, pod)),
 	}
 	if ended.Count > 1 {
 		out.Through = ended.Through.Time()
@@ -111,31 +112,31 @@ func RecordOp(rec storetype.Record, spec *jobdef.Spec, effects *Effects, pod fun
 
 // brief returns the shortened form of o that is stored in the incident list. It also reports
 // whether anything was removed.
-func (o *Outcome) brief() (b Outcome, truncated bool) {
+func (o *StoredOutcome) brief() (b StoredOutcome, truncated bool) {
 	b = *o
-	b.Reason = cliptext.Head(o.Reason, maxBriefText)
-	b.Error = cliptext.Head(o.Error, maxBriefText)
+	b.Reason = textutil.Head(o.Reason, maxBriefText)
+	b.Error = textutil.Head(o.Error, maxBriefText)
 	b.Output = ""
 	b.Wrote = 0
-	b.Attempts = nil
+	b.Attempts = jobtype.Attempts{}
 	if len(o.Params) > maxBriefParams {
 		b.Params = ""
 	}
 	shortened := b.Reason != o.Reason || b.Error != o.Error || b.Params != o.Params
-	return b, shortened || o.Output != "" || len(o.Attempts) > 0
+	return b, shortened || o.Output != "" || o.Attempts != jobtype.Attempts{}
 }
 
 // erasedError replaces an error that was erased.
 const erasedError = "(erased)"
 
 // HasHandlerText reports whether o has an error or output that [EncodeErased] would remove.
-func (o *Outcome) HasHandlerText() bool {
-	return o.Error != "" && o.Error != erasedError || o.Output != "" || len(o.Attempts) > 0
+func (o *StoredOutcome) HasHandlerText() bool {
+	return o.Error != "" && o.Error != erasedError || o.Output != "" || o.Attempts != jobtype.Attempts{}
 }
 
 // EncodeErased returns the incident of o without the handler's text. It is not marked as truncated, so
 // readers do not complete it from a history.
-func EncodeErased(o *Outcome) []byte {
+func EncodeErased(o *StoredOutcome) []byte {
 	erased, _ := o.brief()
 	erased.Error = erasedError
 	erased.Group = ""

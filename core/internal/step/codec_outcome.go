@@ -8,9 +8,9 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // MaxOutput is the maximum number of bytes of handler output that are stored with an outcome.
@@ -21,7 +21,7 @@ const MaxOutput = 16 << 10
 const maxError = 1 << 10
 
 // outcomeJSON is the stored form of an outcome in a record's history. It uses the field names of
-// [Outcome], and stores times as text with microsecond precision. An outcome must always be
+// [jobtype.Outcome], and stores times as text with microsecond precision. An outcome must always be
 // writable, so no field has a type whose encoding can fail.
 type outcomeJSON struct {
 	Job       string `json:"job"`
@@ -46,22 +46,22 @@ type outcomeJSON struct {
 	Group     string `json:"group,omitempty"`
 	Truncated bool   `json:"cut,omitempty"` // set in the brief form of an outcome; see HistoryOf
 
-	Params   jobdef.Values `json:"params,omitempty"`
-	Attempts []attemptJSON `json:"attempts,omitempty"`
+	Params   jobtype.ParamValues `json:"params,omitempty"`
+	Attempts []attemptJSON       `json:"attempts,omitempty"`
 }
 
 // encodeOutcome returns the stored form of o, which is at most storetype.MaxEntry bytes long. It
 // keeps the first 1 KiB of the reason and of the error, and the last 16 KiB of the output. If the
 // result is still too long, it shortens the output further and then drops the oldest attempts.
 // Invalid UTF-8 is replaced by U+FFFD.
-func encodeOutcome(o *Outcome) []byte {
+func encodeOutcome(o *StoredOutcome) []byte {
 	e := outcomeToJSON(o)
 	b := format.MarshalPlain(&e)
 	for len(b) > storetype.MaxEntry && e.canShrink() {
 		if e.Output == "" {
 			e.Attempts = e.Attempts[1:]
 		}
-		e.Output = cliptext.Tail(e.Output, len(e.Output)/2)
+		e.Output = textutil.Tail(e.Output, len(e.Output)/2)
 		b = format.MarshalPlain(&e)
 	}
 	return b
@@ -70,15 +70,15 @@ func encodeOutcome(o *Outcome) []byte {
 func (e *outcomeJSON) canShrink() bool { return e.Output != "" || len(e.Attempts) > 0 }
 
 // EncodeBrief encodes an outcome that Outcome.brief has shortened, and marks it as truncated.
-func EncodeBrief(o *Outcome) []byte {
+func EncodeBrief(o *StoredOutcome) []byte {
 	e := outcomeToJSON(o)
 	e.Truncated = true
 	return format.MarshalPlain(&e)
 }
 
-func outcomeToJSON(o *Outcome) outcomeJSON {
+func outcomeToJSON(o *StoredOutcome) outcomeJSON {
 	work := ""
-	if o.Work != RegularWork {
+	if o.Work != jobtype.RegularWork {
 		work = o.Work.String()
 	}
 	return outcomeJSON{
@@ -96,32 +96,32 @@ func outcomeToJSON(o *Outcome) outcomeJSON {
 		Session:  o.Session,
 		Started:  clock.InstantText(o.Started),
 		Ended:    clock.InstantText(o.Ended),
-		Reason:   cliptext.Head(o.Reason, maxError),
-		Error:    cliptext.Head(o.Error, maxError),
-		Output:   cliptext.Tail(o.Output, MaxOutput),
+		Reason:   textutil.Head(o.Reason, maxError),
+		Error:    textutil.Head(o.Error, maxError),
+		Output:   textutil.Tail(o.Output, MaxOutput),
 		Wrote:    o.Wrote,
 		Queue:    o.Queue,
 		Group:    o.Group,
 		Params:   o.Params,
-		Attempts: attemptsToJSON(o.Attempts),
+		Attempts: attemptsToJSON(o.Attempts.All()),
 	}
 }
 
 // DecodeOutcome decodes the result of encodeOutcome or EncodeBrief. It ignores unknown fields.
-func DecodeOutcome(b []byte) (Outcome, error) {
+func DecodeOutcome(b []byte) (StoredOutcome, error) {
 	o, _, err := DecodeBrief(b)
 	return o, err
 }
 
 // DecodeBrief is like DecodeOutcome, but also reports whether the stored outcome is marked as
 // truncated.
-func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
+func DecodeBrief(b []byte) (o StoredOutcome, truncated bool, err error) {
 	var e outcomeJSON
 	if err := json.Unmarshal(b, &e); err != nil {
-		return Outcome{}, false, fmt.Errorf("cannot decode a run's outcome: %w", err)
+		return StoredOutcome{}, false, fmt.Errorf("cannot decode a run's outcome: %w", err)
 	}
 	var at clock.InstantReader
-	o = Outcome{
+	o = StoredOutcome{
 		Job: e.Job, Fire: at.Read("fire", e.Fire),
 		Through: at.Read("through", e.Through),
 		Count:   e.Count,
@@ -143,16 +143,15 @@ func DecodeBrief(b []byte) (o Outcome, truncated bool, err error) {
 	attempts, err := attemptsFromJSON(e.Attempts)
 	kindErr := o.Kind.UnmarshalText([]byte(e.Kind))
 	causeErr := o.Cause.UnmarshalText([]byte(e.Cause))
-	work, workErr := ParseWork([]byte(cmp.Or(e.Work, RegularWork.String())))
+	workErr := o.Work.UnmarshalText([]byte(cmp.Or(e.Work, jobtype.RegularWork.String())))
 	if err := errors.Join(err, at.Err, kindErr, causeErr, workErr); err != nil {
-		return Outcome{}, false, fmt.Errorf("cannot decode an outcome of job %q: %w", e.Job, err)
+		return StoredOutcome{}, false, fmt.Errorf("cannot decode an outcome of job %q: %w", e.Job, err)
 	}
-	o.Work = work
-	o.Attempts = attempts
+	o.Attempts = jobtype.AttemptsOf(attempts)
 	return o, e.Truncated, nil
 }
 
-// attemptJSON is the stored form of an [Attempt] in a record's history.
+// attemptJSON is the stored form of an [jobtype.Attempt] in a record's history.
 type attemptJSON struct {
 	Number  int    `json:"number"`
 	Kind    string `json:"kind"`
@@ -165,7 +164,7 @@ type attemptJSON struct {
 	Retry   string `json:"retry,omitempty"`
 }
 
-func attemptsToJSON(list []Attempt) []attemptJSON {
+func attemptsToJSON(list []jobtype.Attempt) []attemptJSON {
 	var out []attemptJSON
 	for _, a := range list {
 		out = append(out, attemptJSON{
@@ -183,12 +182,12 @@ func attemptsToJSON(list []Attempt) []attemptJSON {
 	return out
 }
 
-func attemptsFromJSON(list []attemptJSON) ([]Attempt, error) {
-	var out []Attempt
+func attemptsFromJSON(list []attemptJSON) ([]jobtype.Attempt, error) {
+	var out []jobtype.Attempt
 	var at clock.InstantReader
 	var err error
 	for _, t := range list {
-		a := Attempt{
+		a := jobtype.Attempt{
 			Number:  t.Number,
 			Pod:     t.Pod,
 			Session: t.Session,

@@ -8,14 +8,15 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-func goldenOutcome() (Outcome, string) {
+func goldenOutcome() (StoredOutcome, string) {
 	at := time.Date(2026, 1, 1, 0, 0, 0, 120000, time.UTC)
-	o := Outcome{
-		Job: "digest", Fire: at, Through: at.Add(time.Second), Count: 2, Kind: Failed, Nominal: at,
-		Attempt: 3, Token: 17, Cause: CauseManual, Pod: "p", Session: "s7", Started: at.Add(time.Millisecond),
+	o := StoredOutcome{
+		Job: "digest", Fire: at, Through: at.Add(time.Second), Count: 2, Kind: jobtype.Failed, Nominal: at,
+		Attempt: 3, Token: 17, Cause: jobtype.CauseManual, Pod: "p", Session: "s7", Started: at.Add(time.Millisecond),
 		Ended: at.Add(time.Minute), Reason: "why", Error: "a < b", Output: "line\n",
 	}
 	return o, `{"job":"digest","fire":"2026-01-01T00:00:00.00012Z","through":"2026-01-01T00:00:01.00012Z","count":2,` +
@@ -47,7 +48,7 @@ func TestOutcomeLimits(t *testing.T) {
 		{"not UTF-8", strings.Repeat("\xff", 100_000), maxError - 1, MaxOutput - 1},
 		{"escapes", strings.Repeat("\x01", 100_000), maxError, MaxOutput / 8},
 	} {
-		o := Outcome{Job: "j", Kind: Failed, Reason: c.in, Error: c.in, Output: c.in + "end"}
+		o := StoredOutcome{Job: "j", Kind: jobtype.Failed, Reason: c.in, Error: c.in, Output: c.in + "end"}
 		b := encodeOutcome(&o)
 		got, err := DecodeOutcome(b)
 		switch {
@@ -77,7 +78,7 @@ func TestOutcomeRefused(t *testing.T) {
 		}
 	}
 	// Encoding must succeed even if the outcome has invalid values.
-	if b := encodeOutcome(&Outcome{Kind: 99, Cause: 99, Ended: time.Date(12026, 1, 1, 0, 0, 0, 0, time.UTC)}); !json.Valid(b) {
+	if b := encodeOutcome(&StoredOutcome{Kind: 99, Cause: 99, Ended: time.Date(12026, 1, 1, 0, 0, 0, 0, time.UTC)}); !json.Valid(b) {
 		t.Errorf("not JSON: %s", b)
 	}
 }

@@ -6,21 +6,14 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
-
-// Output is the recent output of a run that is in progress.
-type Output struct {
-	Text  string
-	Wrote int64
-	At    time.Time
-}
 
 // OutputKey returns the key of the output record for the attempt with the given fencing token.
 func OutputKey(job string, token uint64) string {
@@ -56,19 +49,19 @@ func EncodeOutput(text []byte, wrote int64, at clock.Micros) storetype.Record {
 }
 
 // DecodeOutput decodes an output record. It returns the zero Output if the record does not exist.
-func DecodeOutput(record *storetype.Record) (Output, error) {
+func DecodeOutput(record *storetype.Record) (jobtype.Output, error) {
 	var h outputHeader
 	if record.Version == 0 {
-		return Output{}, nil
+		return jobtype.Output{}, nil
 	}
 	if err := json.Unmarshal(record.State, &h); err != nil {
-		return Output{}, fmt.Errorf("cannot decode a run's output: %w", err)
+		return jobtype.Output{}, fmt.Errorf("cannot decode a run's output: %w", err)
 	}
 	if h.Format > format.Version {
-		return Output{}, fmt.Errorf("cannot decode a run's output: %w", errs.ErrFormat)
+		return jobtype.Output{}, fmt.Errorf("cannot decode a run's output: %w", errs.ErrFormat)
 	}
 	if h.Wrote < int64(len(record.Spec)) {
-		return Output{}, errors.New("cannot decode a run's output: the record holds more text than its header says the run wrote")
+		return jobtype.Output{}, errors.New("cannot decode a run's output: the record holds more text than its header says the run wrote")
 	}
-	return Output{Text: string(record.Spec), Wrote: h.Wrote, At: h.At.Time()}, nil
+	return jobtype.Output{Text: string(record.Spec), Wrote: h.Wrote, At: h.At.Time()}, nil
 }

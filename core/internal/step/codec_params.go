@@ -6,19 +6,19 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // storedParams is the stored form of one set of parameter values. Runs with equal values share an
 // entry, so the state does not grow when a trigger of an every_pod job becomes a run on each pod.
 type storedParams struct {
-	Fires  []clock.Micros `json:"f"` // of live runs and rollouts
-	Values jobdef.Values  `json:"v"`
+	Fires  []clock.Micros      `json:"f"` // of live runs and rollouts
+	Values jobtype.ParamValues `json:"v"`
 }
 
 // paramFields yields the fire time and the Params field of each live run and rollout.
-func (state *State) paramFields() iter.Seq2[clock.Micros, *jobdef.Values] {
-	return func(yield func(clock.Micros, *jobdef.Values) bool) {
+func (state *State) paramFields() iter.Seq2[clock.Micros, *jobtype.ParamValues] {
+	return func(yield func(clock.Micros, *jobtype.ParamValues) bool) {
 		for i := range state.Runs {
 			if !yield(state.Runs[i].Fire, &state.Runs[i].Params) {
 				return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -23,7 +24,7 @@ func (randomState) Generate(r *rand.Rand, size int) reflect.Value {
 	st.Place = Place{g.instant(), g.instant(), placeKind(r.Intn(3))}
 	for range r.Intn(min(size, simswitch.MaxLiveRuns) + 1) {
 		st.Runs = append(st.Runs, Run{
-			Fire: g.instant(), Nominal: g.instant(), Attempt: r.Intn(4), Takeovers: r.Intn(3), Cause: Cause(r.Intn(4)),
+			Fire: g.instant(), Nominal: g.instant(), Attempt: r.Intn(4), Takeovers: r.Intn(3), Cause: jobtype.Cause(r.Intn(4)),
 			Claim: g.text(), Token: r.Uint64(), At: g.instant(), Due: g.instant(), Cancel: g.text(),
 		})
 	}
@@ -60,7 +61,7 @@ func (g generator) text() string {
 
 func (g generator) recent() RecentOutcome {
 	o := RecentOutcome{
-		Fire: 1 + clock.Micros(g.Int63n(4e15)), Kind: OutcomeKind(1 + g.Intn(7)), Count: 1 + g.Intn(2)*g.Intn(1e6),
+		Fire: 1 + clock.Micros(g.Int63n(4e15)), Kind: jobtype.OutcomeKind(1 + g.Intn(7)), Count: 1 + g.Intn(2)*g.Intn(1e6),
 		Attempt: g.Intn(3), Session: g.text(), HasDetails: g.Intn(2) == 0,
 	}
 	o.Start = g.maybe(o.Fire + clock.Micros(g.Int63n(1e9)))

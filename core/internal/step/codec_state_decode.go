@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
 )
@@ -195,7 +196,7 @@ func (d *decoder) run() Run {
 		case "k":
 			run.Takeovers = d.Int(maxStoredCount)
 		case "c":
-			run.Cause = Cause(d.Uint(uint64(CauseBackfill)))
+			run.Cause = jobtype.Cause(d.Uint(uint64(jobtype.CauseBackfill)))
 		case "id":
 			run.Claim = d.Text()
 		case "t":
@@ -292,7 +293,7 @@ func (d *decoder) recent() RecentOutcome {
 			d.Check(o.Fire > 0 && o.Fire <= clock.MaxInstant, "the value is out of range")
 			d.lastFire = o.Fire
 		case recentKind:
-			o.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap)))
+			o.Kind = jobtype.OutcomeKind(d.Uint(uint64(jobtype.SkippedOverlap)))
 		case recentLate:
 			late, started = d.wholeMillis()
 		case recentTook:
@@ -391,7 +392,7 @@ func (d *decoder) attempt() runAttempt {
 		case "a":
 			attempt.Attempt = d.Int(maxStoredCount)
 		case "k":
-			attempt.Kind = OutcomeKind(d.Uint(uint64(SkippedOverlap)))
+			attempt.Kind = jobtype.OutcomeKind(d.Uint(uint64(jobtype.SkippedOverlap)))
 		case "s":
 			attempt.Session = d.Text()
 		case "b":

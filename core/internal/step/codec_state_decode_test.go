@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -23,8 +24,8 @@ func TestStateManuallyEdited(t *testing.T) {
 	want := State{
 		Format: 1, SpecRev: 3, PauseReason: "🔔 café", Runs: []Run{{Fire: 7, Attempt: 1, Due: 5}},
 		Recent: []RecentOutcome{
-			{Fire: 1767225600000500, Kind: Succeeded, Count: 1, Attempt: 1, Start: 1767225600000500, End: 1767225600000500},
-			{Fire: 1767225600000000, Kind: Failed, Count: 1, Attempt: 1, Start: 1767225599996000, End: 1767225600003000, Session: "s1"},
+			{Fire: 1767225600000500, Kind: jobtype.Succeeded, Count: 1, Attempt: 1, Start: 1767225600000500, End: 1767225600000500},
+			{Fire: 1767225600000000, Kind: jobtype.Failed, Count: 1, Attempt: 1, Start: 1767225599996000, End: 1767225600003000, Session: "s1"},
 		},
 		Counts: Counts{Fires: 2, Succeeded: 1, Failed: 1},
 		extra:  []rawField{{"zz", []byte(`[ 1 , {"a":"\"}]"} ]`)}},
@@ -43,7 +44,7 @@ func TestStateManuallyEdited(t *testing.T) {
 func TestStateDuplicateField(t *testing.T) {
 	const twice = `{"f":1,"c":3,"o":[[5,1],[6,1]],"runs":[{"f":1}],"o":[[7,1]],"runs":[],"c":4}`
 	at := 7 * clock.Millisecond
-	want := State{Format: 1, Cursor: 4, Recent: []RecentOutcome{{Fire: at, Kind: Succeeded, Count: 1, Attempt: 1, Start: at, End: at}}}
+	want := State{Format: 1, Cursor: 4, Recent: []RecentOutcome{{Fire: at, Kind: jobtype.Succeeded, Count: 1, Attempt: 1, Start: at, End: at}}}
 	got, err := DecodeState([]byte(twice))
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v\nwant %+v", got, err, want)

@@ -11,7 +11,7 @@ import (
 	"testing/quick"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/fastjson"
 )
 
@@ -24,7 +24,7 @@ func golden() (State, string) {
 		Manual: 1767225600000006, BusySince: 1767225600000007, OverlapUntil: 1767225600000008, Token: math.MaxUint64, Claimed: 9, Seq: 10, Holder: "s8",
 		Runs: []Run{
 			{
-				Fire: 1767225600000000, Nominal: 1767225500000000, Attempt: 2, Takeovers: 1, Cause: CauseBackfill,
+				Fire: 1767225600000000, Nominal: 1767225500000000, Attempt: 2, Takeovers: 1, Cause: jobtype.CauseBackfill,
 				Claim: "s7.42", Token: 1767225600000123, At: 1767225600000200, Due: 1767225610000200, Cancel: "replaced",
 				Origin: &origin{"backup", 1767225500000000, 2, 0, false},
 			},
@@ -34,17 +34,17 @@ func golden() (State, string) {
 		RequestIDs: []string{"a1", "a2"},
 		Audit:      []auditEntry{{At: 1767225600000009, Action: "run", Actor: "ann", Fire: 1767225600000500}},
 		Recent: []RecentOutcome{
-			{Fire: 1767225600000000, Kind: Succeeded, Count: 1, Attempt: 1, Start: 1767225600003000, End: 1767225600015000},
-			{Fire: 1767225605000000, Kind: Succeeded, Count: 1, Attempt: 1, Start: 1767225605000000, End: 1767225605000000},
-			{Fire: 1767225605000120, Kind: Failed, Count: 1, Attempt: 3, Start: 1767225605001120, End: 1767225605003120, Session: "s7", HasDetails: true},
-			{Fire: 1767225605000000, Kind: SkippedMisfire, Count: 17, Through: 1767225621000000, End: 1767225705000000},
-			{Fire: 1767225605000000, Kind: Cancelled, Count: 1, Attempt: 2, End: 1767225605000000},
-			{Fire: 1767225605000000, Kind: Lost, Count: 1, Attempt: 1, Start: 1767225605000000},
+			{Fire: 1767225600000000, Kind: jobtype.Succeeded, Count: 1, Attempt: 1, Start: 1767225600003000, End: 1767225600015000},
+			{Fire: 1767225605000000, Kind: jobtype.Succeeded, Count: 1, Attempt: 1, Start: 1767225605000000, End: 1767225605000000},
+			{Fire: 1767225605000120, Kind: jobtype.Failed, Count: 1, Attempt: 3, Start: 1767225605001120, End: 1767225605003120, Session: "s7", HasDetails: true},
+			{Fire: 1767225605000000, Kind: jobtype.SkippedMisfire, Count: 17, Through: 1767225621000000, End: 1767225705000000},
+			{Fire: 1767225605000000, Kind: jobtype.Cancelled, Count: 1, Attempt: 2, End: 1767225605000000},
+			{Fire: 1767225605000000, Kind: jobtype.Lost, Count: 1, Attempt: 1, Start: 1767225605000000},
 		},
 		Counts: Counts{Fires: 30, Succeeded: 8, Failed: 1, TimedOut: 0, Cancelled: 1, Lost: 1, SkippedMisfire: 17},
 		Chain: &ChainState{
 			Newest: 1767225600000009, RedeliverAt: 1767225600000010, Receipts: []DeliveryReceipt{{"backup", 1767225600000011}},
-			Outbox: []outboxEntry{{ID: 1767225600000009, Fire: 1767225600000000, Nominal: 1767225500000000, Kind: Failed, Corrects: Lost, Depth: 3}},
+			Outbox: []outboxEntry{{ID: 1767225600000009, Fire: 1767225600000000, Nominal: 1767225500000000, Kind: jobtype.Failed, Corrects: jobtype.Lost, Depth: 3}},
 		},
 		extra: []rawField{{"later", []byte(`{"x":[1, "}"]}`)}},
 	}
@@ -86,7 +86,7 @@ func TestStateFields(t *testing.T) {
 		st := v.Interface().(State) //nolint:forcetypeassert // by construction
 		st.Format = 1
 		for i := range st.Recent {
-			st.Recent[i].Work = RegularWork // the compact form is for tasks, which have no other work
+			st.Recent[i].Work = jobtype.RegularWork // the compact form is for tasks, which have no other work
 		}
 		return st
 	})
@@ -136,7 +136,7 @@ func setSome(v reflect.Value) {
 		v.SetBool(true)
 	case reflect.String:
 		v.SetString("some")
-		if v.Type() == reflect.TypeFor[jobdef.Values]() {
+		if v.Type() == reflect.TypeFor[jobtype.ParamValues]() {
 			v.SetString(`{"some":"value"}`)
 		}
 	case reflect.Int, reflect.Int64:
@@ -244,7 +244,7 @@ func TestStateReference(t *testing.T) {
 	}
 	got := State(ref.plainState)
 	for _, r := range ref.Runs {
-		r.plainRun.Cause = Cause(r.Cause)
+		r.plainRun.Cause = jobtype.Cause(r.Cause)
 		got.Runs = append(got.Runs, Run(r.plainRun))
 	}
 	list := got.Counts.list()
@@ -263,7 +263,7 @@ func TestStateReference(t *testing.T) {
 // TestAppendRecents checks that only trailing default values are omitted.
 func TestAppendRecents(t *testing.T) {
 	const at = 1000 * clock.Millisecond
-	plain := RecentOutcome{Fire: at, Kind: Succeeded, Count: 1, Attempt: 1, Start: at, End: at}
+	plain := RecentOutcome{Fire: at, Kind: jobtype.Succeeded, Count: 1, Attempt: 1, Start: at, End: at}
 	for _, c := range []struct {
 		want   string
 		change func(*RecentOutcome)
@@ -273,15 +273,15 @@ func TestAppendRecents(t *testing.T) {
 		{`[[1000,1,0,4]]`, func(o *RecentOutcome) { o.End = at + 4*clock.Millisecond }},
 		{`[[1000,1,-2,4]]`, func(o *RecentOutcome) { o.Start, o.End = at-2*clock.Millisecond, at+2*clock.Millisecond }},
 		{`[[1000,1,0,0,"s"]]`, func(o *RecentOutcome) { o.Session = "s" }},
-		{`[[1000,2,0,0,"",1]]`, func(o *RecentOutcome) { o.Kind, o.HasDetails = Failed, true }},
+		{`[[1000,2,0,0,"",1]]`, func(o *RecentOutcome) { o.Kind, o.HasDetails = jobtype.Failed, true }},
 		{`[[1000,1,0,0,"",0,2]]`, func(o *RecentOutcome) { o.Attempt = 2 }},
 		{`[[1000,1,0,0,"",0,0]]`, func(o *RecentOutcome) { o.Attempt = 0 }},
 		{`[[1000,1,0,0,"",0,1,5]]`, func(o *RecentOutcome) { o.Count = 5 }},
 		{`[[1000,1,0,0,"",0,1,1,0.001]]`, func(o *RecentOutcome) { o.Through = at + 1 }},
-		{`[[1000,5,null]]`, func(o *RecentOutcome) { o.Kind, o.Start, o.Attempt = Lost, 0, 0 }},
-		{`[[1000,5,null,null,"",0,1]]`, func(o *RecentOutcome) { o.Kind, o.Start, o.End = Lost, 0, 0 }},
+		{`[[1000,5,null]]`, func(o *RecentOutcome) { o.Kind, o.Start, o.Attempt = jobtype.Lost, 0, 0 }},
+		{`[[1000,5,null,null,"",0,1]]`, func(o *RecentOutcome) { o.Kind, o.Start, o.End = jobtype.Lost, 0, 0 }},
 		{`[[1000,7,null,9]]`, func(o *RecentOutcome) {
-			o.Kind, o.Start, o.End, o.Attempt = SkippedOverlap, 0, at+9*clock.Millisecond, 0
+			o.Kind, o.Start, o.End, o.Attempt = jobtype.SkippedOverlap, 0, at+9*clock.Millisecond, 0
 		}},
 	} {
 		o := plain

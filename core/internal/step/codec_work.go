@@ -3,17 +3,18 @@ package step
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/lazymap"
 )
 
 // storedWorks holds the Work of the recent outcomes that are not regular, by fire time. It is a top-level
 // field of the state.
-type storedWorks map[clock.Micros]Work
+type storedWorks map[clock.Micros]jobtype.Work
 
 func appendWorks(b []byte, key string, outcomes []RecentOutcome) []byte {
 	var works storedWorks
 	for i := range outcomes {
-		if o := &outcomes[i]; o.Work != RegularWork {
+		if o := &outcomes[i]; o.Work != jobtype.RegularWork {
 			works = lazymap.Set(works, o.Fire, o.Work)
 		}
 	}

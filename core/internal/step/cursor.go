@@ -4,6 +4,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // maxDecided is the maximum number of fire times that one step decides individually.
@@ -21,7 +22,7 @@ func (s *stepper) decideThrough(t clock.Micros, action string) bool {
 	}
 	spec := *s.spec
 	spec.Jitter = 0 // a fire time counts as passed even if jitter delays its start
-	return s.skipBy(&spec, t, SkippedMisfire, action)
+	return s.skipBy(&spec, t, jobtype.SkippedMisfire, action)
 }
 
 // resetCursor moves the cursor to the first fire time that is later than both t and the last
@@ -67,12 +68,12 @@ func (s *stepper) advance(fire clock.Micros) {
 
 // skipTo skips every undecided fire time that is due by t, and records them as one range. It
 // returns false if the step's budget ran out first.
-func (s *stepper) skipTo(t clock.Micros, kind OutcomeKind, reason string) bool {
+func (s *stepper) skipTo(t clock.Micros, kind jobtype.OutcomeKind, reason string) bool {
 	return s.skipBy(s.spec, t, kind, reason)
 }
 
 // skipBy is like skipTo, but computes due times from spec.
-func (s *stepper) skipBy(spec *jobdef.Spec, t clock.Micros, kind OutcomeKind, reason string) bool {
+func (s *stepper) skipBy(spec *jobdef.Spec, t clock.Micros, kind jobtype.OutcomeKind, reason string) bool {
 	for s.state.Cursor != 0 && s.budget > 0 {
 		last, n := spec.CountDue(s.state.Cursor, t, s.budget)
 		if n == 0 {
@@ -85,7 +86,7 @@ func (s *stepper) skipBy(spec *jobdef.Spec, t clock.Micros, kind OutcomeKind, re
 
 // skipRange records one skipped outcome for the n fire times from the cursor through last, and
 // advances the cursor past them.
-func (s *stepper) skipRange(last clock.Micros, n int, kind OutcomeKind, reason string) {
+func (s *stepper) skipRange(last clock.Micros, n int, kind jobtype.OutcomeKind, reason string) {
 	if s.spec.Resolved.Stride() != 0 {
 		s.budget-- // a fixed interval is counted in constant time
 	} else {

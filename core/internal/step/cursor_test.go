@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func TestOnlyAnExcludedCursorIsCorrected(t *testing.T) {
@@ -23,7 +24,7 @@ func TestOnlyAnExcludedCursorIsCorrected(t *testing.T) {
 		"excluded date":            {hourly.Excluding(today), scriptDay + clock.Day},
 		"other time zone database": {hourly, cursor},
 	} {
-		spec := jobdef.NewSpec(jobdef.Job{ID: "job", Schedule: c.schedule}, 1)
+		spec := jobdef.NewSpec(jobdef.Job{ID: "job", Schedule: jobtype.Schedule(c.schedule)}, 1)
 		next, effects := Apply(spec, State{Cursor: cursor}, nil, Env{Now: scriptDay})
 		if next.Cursor != c.want || effects.Changed != (c.want != cursor) {
 			t.Errorf("%s: the cursor is %s, want %s; changed: %t", name, clockText(next.Cursor), clockText(c.want), effects.Changed)

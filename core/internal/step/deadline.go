@@ -1,6 +1,10 @@
 package step
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/belfry-io/belfry/core/jobtype"
+)
 
 // Texts in the outcome of a task that its deadline has ended.
 const (
@@ -24,10 +28,10 @@ func (s *stepper) enforceDeadline() {
 	}
 	s.resumeAt(s.env.Now)
 	if s.state.Cursor != 0 {
-		s.add(CauseSchedule)
+		s.add(jobtype.CauseSchedule)
 	}
 	for i := range slices.Backward(s.state.Runs) {
-		s.end(i, EndedRun{Kind: TimedOut, End: s.env.Now, Error: errorExpired})
+		s.end(i, EndedRun{Kind: jobtype.TimedOut, End: s.env.Now, Error: errorExpired})
 	}
 	s.effects.Announce = s.effects.Announce || s.spec.Ordered // the next task of its lane can start
 }

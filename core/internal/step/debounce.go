@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Debounce holds the delays of a put that replaces a task. The zero value means an ordinary put.
@@ -29,7 +30,7 @@ func (s *stepper) debounce(event *Event) bool {
 	}
 
 	job := *event.Job
-	earliest := job.Schedule.Fixed()
+	earliest := job.FireSchedule().Fixed()
 	at := min(now+event.Debounce.Delay, since+event.Debounce.MaxDelay)
 	switch {
 	case waits && max(s.spec.OneOff(), earliest) <= now:
@@ -39,7 +40,7 @@ func (s *stepper) debounce(event *Event) bool {
 	default:
 		s.effects.Fire = s.taskFire(max(earliest, at-at%clock.Millisecond))
 	}
-	job.Schedule = schedule.At(s.effects.Fire.Time())
+	job.Schedule = jobtype.Schedule(schedule.At(s.effects.Fire.Time()))
 
 	s.effects.Replaced = waits
 	s.state.Checkpoint = nil // it belongs to an earlier payload

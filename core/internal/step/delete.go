@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 const (
@@ -46,7 +47,7 @@ func (s *stepper) remove() bool {
 	}
 
 	if len(s.state.Runs) == 0 && !s.state.HasOutbox() { // drop the definition, which can be large
-		job := jobdef.Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: schedule.At(time.Unix(1, 0))}
+		job := jobdef.Job{ID: s.spec.ID, Queue: s.spec.Queue, Keep: s.spec.Keep, Schedule: jobtype.Schedule(schedule.At(time.Unix(1, 0)))}
 		rest := jobdef.NewSpec(job, s.state.SpecRev)
 		s.spec = rest
 		s.effects.Spec = rest

@@ -1,6 +1,9 @@
 package step
 
-import "github.com/belfry-io/belfry/core/internal/jobdef"
+import (
+	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
+)
 
 // markerRev is the revision of a marker's definition. Any later revision is a timestamp.
 const markerRev = 1
@@ -15,7 +18,7 @@ func (s *stepper) discardSucceeded() {
 	if s.spec == nil || !s.spec.Discard || s.state.Mode != ModeEnabled || !s.state.Idle() {
 		return
 	}
-	if n := len(s.effects.Ended); n == 0 || s.effects.Ended[n-1].Kind != Succeeded {
+	if n := len(s.effects.Ended); n == 0 || s.effects.Ended[n-1].Kind != jobtype.Succeeded {
 		return
 	}
 

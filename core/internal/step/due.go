@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // OwnerRecheckInterval is how often an expired claim is checked while its owner is not known to be
@@ -114,7 +114,7 @@ func (s *stepper) cursorDue() clock.Micros {
 	}
 	f := s.state.Cursor
 	if s.activeRuns() > 0 && s.runsOneAtATime() && !s.skipsEagerly() {
-		if s.spec.Overlap != jobdef.OverlapReplace {
+		if s.spec.Overlap != jobtype.OverlapReplace {
 			return 0
 		}
 		f = s.overlapping()
@@ -128,5 +128,5 @@ func (s *stepper) cursorDue() clock.Micros {
 // canReplaceRun reports whether a new fire time would cancel a live run.
 func (s *stepper) canReplaceRun() bool {
 	replaceable := func(r Run) bool { return r.Cancel == "" && !r.queuedManual() }
-	return s.spec.Overlap == jobdef.OverlapReplace && slices.ContainsFunc(s.state.Runs, replaceable)
+	return s.spec.Overlap == jobtype.OverlapReplace && slices.ContainsFunc(s.state.Runs, replaceable)
 }

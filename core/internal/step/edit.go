@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
@@ -20,23 +21,23 @@ func (s *stepper) put(event *Event) bool {
 	}
 	j := *event.Job
 	if event.Once {
-		j.Schedule = schedule.At((s.env.Now - s.env.Now%clock.Millisecond).Time())
+		j.Schedule = jobtype.Schedule(schedule.At((s.env.Now - s.env.Now%clock.Millisecond).Time()))
 	}
 	if event.Task {
-		s.effects.Fire = s.taskFire(j.Schedule.Fixed())
-		j.Schedule = schedule.At(s.effects.Fire.Time())
+		s.effects.Fire = s.taskFire(j.FireSchedule().Fixed())
+		j.Schedule = jobtype.Schedule(schedule.At(s.effects.Fire.Time()))
 	}
 	if event.Source.Past && s.spec != nil && j.IsTask() {
 		return true // an import must not undo a cancellation or a new start time
 	}
 
 	exists := s.exists()
-	j.Schedule = j.Schedule.ForStore(j.ID)
-	if j.Schedule.IsLegacy() && !s.hasSchedule(j.Schedule.Kept()) {
-		s.effects.Err = j.Schedule.Err()
+	j.Schedule = jobtype.Schedule(j.FireSchedule().ForStore(j.ID))
+	if j.FireSchedule().IsLegacy() && !s.hasSchedule(j.FireSchedule().Kept()) {
+		s.effects.Err = j.FireSchedule().Err()
 		return true
 	}
-	j.Schedule = j.Schedule.Kept()
+	j.Schedule = jobtype.Schedule(j.FireSchedule().Kept())
 
 	if exists {
 		if event.Create {
@@ -74,14 +75,14 @@ func (s *stepper) exists() bool { return s.spec != nil && s.state.Mode != ModeDe
 
 // hasSchedule reports whether the job exists and has the given schedule, apart from excluded dates.
 func (s *stepper) hasSchedule(other schedule.Schedule) bool {
-	return s.exists() && s.spec.Schedule.WithoutExclusions() == other.WithoutExclusions()
+	return s.exists() && s.spec.FireSchedule().WithoutExclusions() == other.WithoutExclusions()
 }
 
 // define installs a new or changed definition and positions the cursor. It returns false if the
 // step must be repeated.
 func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 	exists := s.exists()
-	rescheduled := exists && !s.hasSchedule(next.Schedule)
+	rescheduled := exists && !s.hasSchedule(next.FireSchedule())
 	sameBounds := exists && s.spec.NotBefore.Equal(next.NotBefore) && s.spec.NotAfter.Equal(next.NotAfter)
 	moved := rescheduled || !sameBounds // also true for a new job
 	scheduleEnds := moved || next.Exhausted(s.state.Claimed)
@@ -94,7 +95,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 		}
 	}
 
-	datesChanged := exists && s.spec.Schedule.Exclusions() != next.Schedule.Exclusions()
+	datesChanged := exists && s.spec.FireSchedule().Exclusions() != next.FireSchedule().Exclusions()
 	switch {
 	case rescheduled:
 		s.forgetSkips()
@@ -297,7 +298,7 @@ func (s *stepper) markRemovedFromSource(file string) {
 
 // pauseAs applies the pause that accompanies a put. It does nothing if paused is nil or has
 // expired, or if the job is already paused.
-func (s *stepper) pauseAs(paused *Paused) bool {
+func (s *stepper) pauseAs(paused *jobtype.Paused) bool {
 	if paused == nil || s.state.Mode == ModePaused {
 		return true
 	}

@@ -6,12 +6,13 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // TestPutOfLegacySchedule checks that a program can keep putting a job with a legacy schedule if
 // the job is already stored with that schedule.
 func TestPutOfLegacySchedule(t *testing.T) {
-	lapsed := jobdef.Job{ID: "job", Schedule: schedule.Cron("0 12 * * ? *", "UTC")}
+	lapsed := jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Cron("0 12 * * ? *", "UTC"))}
 	if lapsed.Validate() == nil {
 		t.Fatal("it is valid")
 	}
@@ -20,7 +21,7 @@ func TestPutOfLegacySchedule(t *testing.T) {
 		t.Errorf("a new job: %v", ef.Err)
 	}
 	stored := lapsed
-	stored.Schedule = lapsed.Schedule.Kept()
+	stored.Schedule = jobtype.Schedule(lapsed.FireSchedule().Kept())
 	st, ef := Apply(nil, State{}, []Event{{Type: EventPut, Job: &stored}}, Env{Now: 1e15})
 	if ef.Err != nil || ef.Spec == nil {
 		t.Fatalf("stored legacy schedule: %v", ef.Err)
@@ -33,7 +34,7 @@ func TestPutOfLegacySchedule(t *testing.T) {
 	if _, ef := Apply(ef.Spec, st, []Event{{Type: EventPut, Job: &lapsed}}, Env{Now: 2e15}); ef.Err != nil || ef.Spec == nil || ef.Spec.Timeout != time.Hour {
 		t.Errorf("with another timeout: %v", ef.Err)
 	}
-	lapsed.Schedule = schedule.Cron("0 13 * * ? *", "UTC")
+	lapsed.Schedule = jobtype.Schedule(schedule.Cron("0 13 * * ? *", "UTC"))
 	if _, ef := Apply(ef.Spec, st, []Event{{Type: EventPut, Job: &lapsed}}, Env{Now: 2e15}); ef.Err == nil {
 		t.Error("a different legacy schedule was accepted")
 	}

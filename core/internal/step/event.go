@@ -7,28 +7,29 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Env holds every input of a step other than the record and the events. A step reads no clock,
 // performs no I/O and uses no randomness.
 type Env struct {
-	Now       clock.Micros      // the pod's estimate of the store's time
-	Since     clock.Micros      // when the pod began to use this clock; earlier claim renewals may have used another clock
-	Disturbed clock.Micros      // the latest time at which the pod had no session or a store call failed
-	Lead      clock.Micros      // how long before its fire time a trigger may be claimed
-	TTL       clock.Micros      // how long a claim is valid without renewal
-	Epoch     string            // the store's epoch; "" if unknown
-	Refused   Refusal           // the latest rollback that has stopped this pod; zero if there was none
-	Self      string            // the pod's session ID; "" for a client
-	Free      int               // how many triggers the pod may claim; 0 for clients and full pods
-	Actor     string            // who made the request, for the audit entry; "" if unknown
-	CanRun    bool              // whether the pod serves the job's queue and has its handler
-	GroupWait clock.Micros      // recheck delay while the job's concurrency group is full; otherwise 0
-	Park      bool              // move the job to keyspace.WaitingQueue if it only waits for a group slot
-	StoreFull bool              // the store has no room for a tombstone
-	Terse     bool              // the store has no room for the details of results; see terse.go
-	Move      *meta.Move        // the store's latest migration; nil if there was none
-	Outputs   map[uint64]Output // published output of the runs in Effects.Recovered, by token
+	Now       clock.Micros              // the pod's estimate of the store's time
+	Since     clock.Micros              // when the pod began to use this clock; earlier claim renewals may have used another clock
+	Disturbed clock.Micros              // the latest time at which the pod had no session or a store call failed
+	Lead      clock.Micros              // how long before its fire time a trigger may be claimed
+	TTL       clock.Micros              // how long a claim is valid without renewal
+	Epoch     string                    // the store's epoch; "" if unknown
+	Refused   Refusal                   // the latest rollback that has stopped this pod; zero if there was none
+	Self      string                    // the pod's session ID; "" for a client
+	Free      int                       // how many triggers the pod may claim; 0 for clients and full pods
+	Actor     string                    // who made the request, for the audit entry; "" if unknown
+	CanRun    bool                      // whether the pod serves the job's queue and has its handler
+	GroupWait clock.Micros              // recheck delay while the job's concurrency group is full; otherwise 0
+	Park      bool                      // move the job to keyspace.WaitingQueue if it only waits for a group slot
+	StoreFull bool                      // the store has no room for a tombstone
+	Terse     bool                      // the store has no room for the details of results; see terse.go
+	Move      *meta.Move                // the store's latest migration; nil if there was none
+	Outputs   map[uint64]jobtype.Output // published output of the runs in Effects.Recovered, by token
 
 	Alive       func(session string) Liveness
 	Pods        func(*jobdef.Spec) []string   // returns the sessions of all live pods that can run the job, including this pod
@@ -62,9 +63,9 @@ type Event struct {
 	RunResult
 
 	Type      EventType
-	RequestID string        // deduplicates retries of an administrative request
-	Reason    string        // reason for a pause, skip or cancellation
-	Params    jobdef.Values // EventRunNow: the values that the user has set
+	RequestID string              // deduplicates retries of an administrative request
+	Reason    string              // reason for a pause, skip or cancellation
+	Params    jobtype.ParamValues // EventRunNow: the values that the user has set
 
 	Run      *Run // EventFinished: the run as it was claimed
 	Delivery *Delivery
@@ -89,9 +90,9 @@ func (e *Event) Debounces() bool { return e.Debounce != Debounce{} }
 // set just the Claim field.
 type RunResult struct {
 	Claim     string
-	Kind      OutcomeKind // Succeeded, Failed, TimedOut or Cancelled
-	Permanent bool        // the failure must not be retried
-	Uncounted bool        // the handler snoozed, or a shutdown interrupted it; see Run.Uncounted
+	Kind      jobtype.OutcomeKind // Succeeded, Failed, TimedOut or Cancelled
+	Permanent bool                // the failure must not be retried
+	Uncounted bool                // the handler snoozed, or a shutdown interrupted it; see Run.Uncounted
 	After     time.Duration
 	Started   clock.Micros
 	At        clock.Micros // when the handler returned
@@ -133,23 +134,16 @@ const (
 // PutSource holds the options of a put that are not part of the definition.
 type PutSource struct {
 	Name      string
-	RemovedAt clock.Micros // becomes jobdef.Spec.RemovedAt
-	Past      bool         // store a one-off job as finished if its time has passed
-	Progress  *Progress    // initial progress; used only if the put creates the job
-	Paused    *Paused      // if not nil, pause the job
+	RemovedAt clock.Micros      // becomes jobdef.Spec.RemovedAt
+	Past      bool              // store a one-off job as finished if its time has passed
+	Progress  *jobtype.Progress // initial progress; used only if the put creates the job
+	Paused    *jobtype.Paused   // if not nil, pause the job
 }
 
 // SourceOf returns the options of a put that does not come from the job's file, and so changes nothing
 // about the job's relation to that file.
 func SourceOf(spec *jobdef.Spec) PutSource {
 	return PutSource{Name: spec.Source, RemovedAt: spec.RemovedAt}
-}
-
-// A Paused value records why a job is paused, when the pause began and when it ends.
-type Paused struct {
-	Reason string
-	Since  time.Time
-	Until  time.Time
 }
 
 // Effects holds the results of a step other than the new state.
@@ -178,7 +172,7 @@ type Effects struct {
 	Action        string       // the audited action that the step has carried out, if any
 	Announce      bool         // other pods must be notified of the change
 
-	Params jobdef.Values // all values of the manual trigger that the step created
+	Params jobtype.ParamValues // all values of the manual trigger that the step created
 }
 
 // A RetriedRun is a run that a step has scheduled for another attempt.
@@ -193,8 +187,8 @@ type EndedRun struct {
 	Run     Run // for a skipped range, Run.Fire is the first fire time
 	Through clock.Micros
 	Count   int
-	Kind    OutcomeKind
-	Work    Work
+	Kind    jobtype.OutcomeKind
+	Work    jobtype.Work
 	Session string
 	Start   clock.Micros
 	End     clock.Micros
@@ -210,7 +204,7 @@ type EndedRun struct {
 // reason, output, parameter values, earlier attempts or the nominal time of a backfill.
 func (o *EndedRun) hasDetails() bool {
 	hasText := o.Output != "" || o.Reason != "" || o.Run.Params != "" || len(o.Run.PastAttempts) > 0
-	return o.Kind != Succeeded || hasText || o.Run.Cause == CauseBackfill
+	return o.Kind != jobtype.Succeeded || hasText || o.Run.Cause == jobtype.CauseBackfill
 }
 
 // SpecOr returns the new definition, or old if the step did not change the definition.

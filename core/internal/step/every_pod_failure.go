@@ -5,17 +5,18 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // A LatestFailure describes the latest failed run in a [PodFailure] or an [IrregularFailure].
 type LatestFailure struct {
-	Fire    clock.Micros `json:"f"`
-	Kind    OutcomeKind  `json:"k"`
-	Attempt int          `json:"a"`
-	Session string       `json:"s,omitempty"`
-	End     clock.Micros `json:"e"`
-	Error   string       `json:"x,omitempty"`
+	Fire    clock.Micros        `json:"f"`
+	Kind    jobtype.OutcomeKind `json:"k"`
+	Attempt int                 `json:"a"`
+	Session string              `json:"s,omitempty"`
+	End     clock.Micros        `json:"e"`
+	Error   string              `json:"x,omitempty"`
 
 	// FailedTriggers lists the latest failed trigger of an every_pod job, and the failed triggers that were
 	// still live then. It is nil if they are unknown.
@@ -49,15 +50,15 @@ func (s *stepper) trackFailure(ended *EndedRun, streak Streak) {
 	switch {
 	case ordinary && (streak.Count == 0 || s.spec.HistorySize() >= shortHistory):
 		s.state.Failure = nil
-	case ordinary && ended.Kind == Succeeded && old != nil: // the streak continues, so the failure must not look stale
+	case ordinary && ended.Kind == jobtype.Succeeded && old != nil: // the streak continues, so the failure must not look stale
 		kept := *old
 		kept.Succeeded = s.state.Counts.Succeeded + 1
 		s.state.Failure = &kept
 	case ended.Run.Retired != nil: // the run belongs to a replaced definition
-	case ended.Work != RegularWork:
+	case ended.Work != jobtype.RegularWork:
 	case ended.Kind.IsFailure():
 		s.state.Failure = s.failureAfter(old, ended)
-	case ended.Kind == Succeeded && old != nil && s.clearsFailure(&ended.Run, &old.LatestFailure):
+	case ended.Kind == jobtype.Succeeded && old != nil && s.clearsFailure(&ended.Run, &old.LatestFailure):
 		s.state.Failure = nil
 	}
 }
@@ -88,7 +89,7 @@ func (s *stepper) latestFailureAfter(old *LatestFailure, ended *EndedRun) Latest
 		Attempt:        ended.Run.Attempt,
 		Session:        ended.Session,
 		End:            ended.End,
-		Error:          cliptext.Head(ended.Error, maxBriefText),
+		Error:          textutil.Head(ended.Error, maxBriefText),
 		FailedTriggers: s.failedTriggersWith(old, triggerOf(ended.Run.Fire)),
 	}
 }
@@ -109,7 +110,7 @@ func (s *stepper) failedTriggersWith(old *LatestFailure, trigger clock.Micros) [
 
 // completesTrigger reports whether an outcome ends an every_pod trigger that has failed on no pod,
 // even if overlapping triggers have failed. corrects is the same as for addToOutbox.
-func (s *stepper) completesTrigger(ended *EndedRun, corrects OutcomeKind) bool {
+func (s *stepper) completesTrigger(ended *EndedRun, corrects jobtype.OutcomeKind) bool {
 	trigger := triggerOf(ended.Run.Fire)
 	if irregular := s.state.IrregularFailure; irregular != nil && slices.Contains(irregular.FailedTriggers, trigger) {
 		return false
@@ -139,7 +140,7 @@ func (s *stepper) clearsFailure(run *Run, failure *LatestFailure) bool {
 // without returns the failure that is left once a run that was recorded as lost has turned out to have
 // ended otherwise. f may be nil.
 func (f *PodFailure) without(ended *EndedRun) *PodFailure {
-	if f == nil || ended.Kind != Succeeded || ended.Run.Fire < f.Since {
+	if f == nil || ended.Kind != jobtype.Succeeded || ended.Run.Fire < f.Since {
 		return f
 	}
 	if f.Runs == 1 {

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -21,12 +21,12 @@ const maxPods = 500
 // rollout while it is busy with an earlier run, or while the record has no room for another live
 // run.
 type rollout struct {
-	Fire    clock.Micros   `json:"f"`
-	Nominal clock.Micros   `json:"n"`
-	Cause   Cause          `json:"c"`
-	Origin  *origin        `json:"-"`
-	Params  jobdef.Values  `json:"-"`
-	Pods    map[int]string `json:"p"` // waiting sessions, keyed by their run's offset from Fire in microseconds
+	Fire    clock.Micros        `json:"f"`
+	Nominal clock.Micros        `json:"n"`
+	Cause   jobtype.Cause       `json:"c"`
+	Origin  *origin             `json:"-"`
+	Params  jobtype.ParamValues `json:"-"`
+	Pods    map[int]string      `json:"p"` // waiting sessions, keyed by their run's offset from Fire in microseconds
 }
 
 // Offsets returns the offsets of the waiting pods in ascending order.
@@ -54,7 +54,7 @@ func (s *stepper) pods() []string {
 
 // available reports whether the overlap policy lets a pod start another run of the job.
 func (s *stepper) available(pod string) bool {
-	if s.spec.Overlap == jobdef.OverlapAllow {
+	if s.spec.Overlap == jobtype.OverlapAllow {
 		return true
 	}
 	for i := range s.state.Runs {
@@ -88,7 +88,7 @@ func (s *stepper) fanOut(i int) {
 	pods := slices.Clone(s.pods())
 	if len(pods) > maxPods {
 		problem := fmt.Sprintf("every_pod matches %d pods, and the limit is %d; split the job by pod labels", len(pods), maxPods)
-		s.end(i, EndedRun{Kind: Failed, End: s.env.Now, Error: problem})
+		s.end(i, EndedRun{Kind: jobtype.Failed, End: s.env.Now, Error: problem})
 		return
 	}
 
@@ -121,7 +121,7 @@ func (s *stepper) fanOut(i int) {
 			if k > 0 {
 				i = s.addRun(o.Run(k))
 			}
-			s.end(i, EndedRun{Kind: SkippedOverlap, Session: pod, End: s.env.Now})
+			s.end(i, EndedRun{Kind: jobtype.SkippedOverlap, Session: pod, End: s.env.Now})
 		case k == 0:
 			s.claimFor(i, pod)
 		default:
@@ -172,10 +172,10 @@ func (s *stepper) continueRollouts() {
 		case len(s.effects.Ended) >= storetype.MaxEntries || s.state.OutboxFull(s.spec): // no room for an outcome
 			return false
 		case s.env.Alive(pod) == Dead:
-			s.end(s.addRun(r), EndedRun{Kind: Lost, Session: pod, End: s.env.Now, Reason: "its pod stopped before the run could start"})
+			s.end(s.addRun(r), EndedRun{Kind: jobtype.Lost, Session: pod, End: s.env.Now, Reason: "its pod stopped before the run could start"})
 		case s.cordoned(pod):
 			s.end(s.addRun(r), EndedRun{
-				Kind:    Cancelled,
+				Kind:    jobtype.Cancelled,
 				Session: pod,
 				End:     s.env.Now,
 				Reason:  "its pod was cordoned before the run could start",
@@ -196,7 +196,7 @@ func (s *stepper) cancelWaiting(reason string, selected func(*Run) bool) bool {
 			return false
 		}
 		s.state.Counts.Fires++
-		s.record(EndedRun{Run: r, Count: 1, Kind: Cancelled, Session: pod, End: s.env.Now, Reason: reason})
+		s.record(EndedRun{Run: r, Count: 1, Kind: jobtype.Cancelled, Session: pod, End: s.env.Now, Reason: reason})
 		return true
 	})
 	return len(s.effects.Ended) > before
@@ -235,7 +235,7 @@ func (s *stepper) rolloutsFirst() bool {
 func (s *stepper) waitsForPods(run *Run) bool {
 	if len(run.PastAttempts) > 0 { // a retry stays on its pod
 		onSamePod := func(other Run) bool { return other.Owner() == run.PodOf() }
-		return s.spec.Overlap != jobdef.OverlapAllow && slices.ContainsFunc(s.state.Runs, onSamePod)
+		return s.spec.Overlap != jobtype.OverlapAllow && slices.ContainsFunc(s.state.Runs, onSamePod)
 	}
 	if s.rolloutsFirst() {
 		return true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A Streak describes the failures of a job's regular work that no success has made up for. Skips and
@@ -54,10 +55,10 @@ func (state *State) FailureStreak(spec *jobdef.Spec) Streak {
 func (state *State) streakInHistory() (streak Streak, complete bool) {
 	for i := range slices.Backward(state.Recent) {
 		o := &state.Recent[i]
-		if o.Work != RegularWork {
+		if o.Work != jobtype.RegularWork {
 			continue
 		}
-		if o.Kind == Succeeded {
+		if o.Kind == jobtype.Succeeded {
 			return streak, true
 		}
 		if o.Kind.IsFailure() {
@@ -79,11 +80,11 @@ func (f *PodFailure) streak() Streak {
 // streakAfter returns the streak that the job has once ended is recorded.
 func (s *stepper) streakAfter(streak Streak, ended *EndedRun) Streak {
 	switch {
-	case ended.Work != RegularWork:
+	case ended.Work != jobtype.RegularWork:
 	case ended.Kind.IsFailure():
 		streak.Count++
 		streak.Since = cmp.Or(streak.Since, ended.Run.Fire)
-	case ended.Kind != Succeeded, streak.Count == 0:
+	case ended.Kind != jobtype.Succeeded, streak.Count == 0:
 	case s.spec.IsTask() || ended.Run.workTime() >= s.state.failedFor(streak):
 		return Streak{}
 	default:
@@ -97,7 +98,7 @@ func (state *State) failuresAfter(fire clock.Micros, streak Streak) Streak {
 	var later Streak
 	for i := range slices.Backward(state.Recent) {
 		o := &state.Recent[i]
-		if o.Kind.IsFailure() && o.Work == RegularWork && o.Fire > fire && later.Count < streak.Count {
+		if o.Kind.IsFailure() && o.Work == jobtype.RegularWork && o.Fire > fire && later.Count < streak.Count {
 			later.Count++
 			later.Since = o.Fire
 		}
@@ -117,7 +118,7 @@ func (s *stepper) markStreak(streak Streak) {
 
 // correctStreak updates the streak after a lost run in the history has turned out to have ended with
 // kind. before is the streak from before the correction.
-func (s *stepper) correctStreak(before Streak, kind OutcomeKind) {
+func (s *stepper) correctStreak(before Streak, kind jobtype.OutcomeKind) {
 	visible, complete := s.state.streakInHistory()
 	if !kind.IsFailure() && before.Count > 0 {
 		before.Count--

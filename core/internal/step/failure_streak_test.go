@@ -6,15 +6,16 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func newStreakRecord(t *testing.T, keep int) *fleetRecord {
 	t.Helper()
-	return newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Manual(), Keep: keep}, 1)
+	return newFleetRecord(t, jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Manual()), Keep: keep}, 1)
 }
 
 // endRuns ends n runs with kind, and returns the fire time of the first.
-func (f *fleetRecord) endRuns(n int, kind OutcomeKind) clock.Micros {
+func (f *fleetRecord) endRuns(n int, kind jobtype.OutcomeKind) clock.Micros {
 	f.t.Helper()
 	var first clock.Micros
 	for i := range n {
@@ -22,7 +23,7 @@ func (f *fleetRecord) endRuns(n int, kind OutcomeKind) clock.Micros {
 		if i == 0 {
 			first = fire
 		}
-		f.finishAll(func(*Run) OutcomeKind { return kind })
+		f.finishAll(func(*Run) jobtype.OutcomeKind { return kind })
 	}
 	return first
 }
@@ -39,14 +40,14 @@ func TestStreakOutlivesTheHistory(t *testing.T) {
 	for _, keep := range []int{-1, 1, 4, 5, 13, 14, 15, 20} {
 		f := newStreakRecord(t, keep)
 		for range 2 {
-			first := f.endRuns(7, Failed)
-			f.endRuns(6, Cancelled)
+			first := f.endRuns(7, jobtype.Failed)
+			f.endRuns(6, jobtype.Cancelled)
 			f.wantStreak(Streak{Count: 7, Since: first})
-			f.endRuns(7, TimedOut)
+			f.endRuns(7, jobtype.TimedOut)
 			f.wantStreak(Streak{Count: 14, Since: first})
-			f.endRuns(1, Succeeded)
+			f.endRuns(1, jobtype.Succeeded)
 			f.wantStreak(Streak{})
-			f.endRuns(6, Cancelled)
+			f.endRuns(6, jobtype.Cancelled)
 			f.wantStreak(Streak{})
 		}
 	}
@@ -54,7 +55,7 @@ func TestStreakOutlivesTheHistory(t *testing.T) {
 
 func TestJobThatNeverFailedStoresNoStreak(t *testing.T) {
 	f := newStreakRecord(t, 5)
-	f.endRuns(10, Succeeded)
+	f.endRuns(10, jobtype.Succeeded)
 	if f.st.streak != (streakMark{}) {
 		t.Errorf("the state is %s", EncodeState(&f.st))
 	}
@@ -62,46 +63,46 @@ func TestJobThatNeverFailedStoresNoStreak(t *testing.T) {
 
 func TestStreakSurvivesAnEditButNotDeletion(t *testing.T) {
 	f := newStreakRecord(t, 20)
-	first := f.endRuns(14, Failed)
-	shorter := Event{Type: EventPut, Job: &jobdef.Job{ID: "job", Schedule: schedule.Manual(), Keep: -1}}
+	first := f.endRuns(14, jobtype.Failed)
+	shorter := Event{Type: EventPut, Job: &jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Manual()), Keep: -1}}
 	f.step(shorter)
 	f.wantStreak(Streak{Count: 14, Since: first})
 	f.step(Event{Type: EventDelete})
 	f.wantStreak(Streak{})
 	f.step(shorter)
-	first = f.endRuns(15, Failed)
+	first = f.endRuns(15, jobtype.Failed)
 	f.wantStreak(Streak{Count: 15, Since: first})
 }
 
 func TestStreakOfAStateWithoutAMark(t *testing.T) {
 	f := newStreakRecord(t, 5)
-	f.endRuns(1, Succeeded)
-	first := f.endRuns(4, Failed)
+	f.endRuns(1, jobtype.Succeeded)
+	first := f.endRuns(4, jobtype.Failed)
 	f.st.streak = streakMark{}
 	f.wantStreak(Streak{Count: 4, Since: first})
 
-	f.endRuns(1, Failed)
-	visible := f.endRuns(5, Failed)
+	f.endRuns(1, jobtype.Failed)
+	visible := f.endRuns(5, jobtype.Failed)
 	f.st.streak = streakMark{}
 	f.wantStreak(Streak{Count: 5, Since: visible, AtLeast: true})
-	f.endRuns(3, Failed)
+	f.endRuns(3, jobtype.Failed)
 	f.wantStreak(Streak{Count: 8, Since: visible, AtLeast: true})
 }
 
 func TestStreakAfterALostRunIsCorrected(t *testing.T) {
-	for _, kind := range []OutcomeKind{Succeeded, Failed, Cancelled} {
+	for _, kind := range []jobtype.OutcomeKind{jobtype.Succeeded, jobtype.Failed, jobtype.Cancelled} {
 		f := newStreakRecord(t, 5)
-		first := f.endRuns(10, Failed)
+		first := f.endRuns(10, jobtype.Failed)
 		f.step(Event{Type: EventRunNow})
 		lost := f.st.Runs[0]
-		f.finishAll(func(*Run) OutcomeKind { return Lost })
-		next := f.endRuns(2, Failed)
+		f.finishAll(func(*Run) jobtype.OutcomeKind { return jobtype.Lost })
+		next := f.endRuns(2, jobtype.Failed)
 		f.step(Event{Type: EventFinished, Run: &lost, Claim: lost.Claim, Kind: kind, At: f.env.Now})
-		f.endRuns(6, Failed)
-		f.wantStreak(map[OutcomeKind]Streak{
-			Succeeded: {Count: 8, Since: next},
-			Failed:    {Count: 19, Since: first},
-			Cancelled: {Count: 18, Since: first},
+		f.endRuns(6, jobtype.Failed)
+		f.wantStreak(map[jobtype.OutcomeKind]Streak{
+			jobtype.Succeeded: {Count: 8, Since: next},
+			jobtype.Failed:    {Count: 19, Since: first},
+			jobtype.Cancelled: {Count: 18, Since: first},
 		}[kind])
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // finish applies the result of a handler. The result is accepted if its claim is still in the
@@ -24,11 +25,11 @@ func (s *stepper) finish(event *Event) {
 	s.noHandlerRan(r.At, event.Started)
 	kind := event.Kind
 	reason := ""
-	if r.Cancel != "" && kind != Succeeded {
-		kind = Cancelled
+	if r.Cancel != "" && kind != jobtype.Succeeded {
+		kind = jobtype.Cancelled
 		reason = r.Cancel
 	}
-	if r.Retired != nil && kind != Succeeded && reason == "" {
+	if r.Retired != nil && kind != jobtype.Succeeded && reason == "" {
 		reason = "the job was " + r.Retired.reason + " during this attempt"
 	}
 
@@ -41,7 +42,7 @@ func (s *stepper) finish(event *Event) {
 		}
 		reason = reasonNoTimeLeft
 		if kind == Snoozed {
-			kind = TimedOut
+			kind = jobtype.TimedOut
 		}
 	}
 	s.end(i, EndedRun{
@@ -62,7 +63,7 @@ const maxAttempt = 1 << 30
 
 // nextAttempt reports whether a snooze or the retry policy gives a run another attempt, and when
 // that attempt is due. kind is the outcome that the run would otherwise have.
-func (state *State) nextAttempt(spec *jobdef.Spec, r *Run, kind OutcomeKind, result *RunResult) (due clock.Micros, again bool) {
+func (state *State) nextAttempt(spec *jobdef.Spec, r *Run, kind jobtype.OutcomeKind, result *RunResult) (due clock.Micros, again bool) {
 	after := clock.FromDuration(result.After)
 	if state.lastAttempt(r) != "" {
 		return 0, false
@@ -70,7 +71,7 @@ func (state *State) nextAttempt(spec *jobdef.Spec, r *Run, kind OutcomeKind, res
 	if result.Uncounted && r.Cancel == "" && r.Attempt < maxAttempt/2 {
 		return result.At + after, true
 	}
-	retryable := kind == Failed || kind == TimedOut
+	retryable := kind == jobtype.Failed || kind == jobtype.TimedOut
 	if !retryable || result.Permanent || !r.HasRetryLeft(spec) {
 		return 0, false
 	}
@@ -86,7 +87,7 @@ func (r *Run) HasRetryLeft(spec *jobdef.Spec) bool { return r.nextRetry() <= spe
 
 // FailureIsFinal reports whether a run would end if its current attempt failed now.
 func (state *State) FailureIsFinal(spec *jobdef.Spec, r *Run, now clock.Micros) bool {
-	due, again := state.nextAttempt(spec, r, Failed, &RunResult{At: now})
+	due, again := state.nextAttempt(spec, r, jobtype.Failed, &RunResult{At: now})
 	return !again || spec.MissesDeadline(due)
 }
 
@@ -124,11 +125,11 @@ func (r *Run) lastFailure() *PastAttempt {
 	return nil
 }
 
-func (t *PastAttempt) failed() bool { return t.Kind == Failed || t.Kind == TimedOut }
+func (t *PastAttempt) failed() bool { return t.Kind == jobtype.Failed || t.Kind == jobtype.TimedOut }
 
 // Snoozed is the kind of an attempt that ended with core.Snooze. It reuses Cancelled, because older
 // pods cannot decode a new kind. This is unambiguous, because a cancelled attempt is never retried.
-const Snoozed = Cancelled
+const Snoozed = jobtype.Cancelled
 
 // scheduleRetry records the ended attempt, and queues the run at index i for another attempt at
 // due.
@@ -153,7 +154,7 @@ func (s *stepper) scheduleRetry(i int, attempt PastAttempt, due clock.Micros, re
 	switch {
 	case result.Uncounted && !simswitch.BreakSnooze:
 		next.Uncounted++
-	case attempt.Kind == Lost:
+	case attempt.Kind == jobtype.Lost:
 		next.Takeovers++
 	}
 
@@ -169,8 +170,8 @@ func (s *stepper) scheduleRetry(i int, attempt PastAttempt, due clock.Micros, re
 }
 
 func (t *PastAttempt) shorten(n int) {
-	t.Error = cliptext.Head(t.Error, n)
-	t.Output = cliptext.Tail(t.Output, n)
+	t.Error = textutil.Head(t.Error, n)
+	t.Output = textutil.Tail(t.Output, n)
 }
 
 // trimPastAttempts drops the oldest past attempts until the rest fit in pastAttemptsBytes. If
@@ -251,7 +252,7 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 	s.state.Recent[i] = s.recentOf(&o)
 	s.effects.Ended = append(s.effects.Ended, o)
 	s.effects.Changed = true
-	if o.Work == RegularWork {
+	if o.Work == jobtype.RegularWork {
 		s.state.Failure = s.state.Failure.without(&o)
 		s.correctStreak(streak, o.Kind)
 	} else {
@@ -260,6 +261,6 @@ func (s *stepper) correctLostOutcome(event *Event) bool {
 	}
 	s.trackSuccess(&o)
 	s.restartInterval(o.End)
-	s.addToOutbox(&o, Lost)
+	s.addToOutbox(&o, jobtype.Lost)
 	return true
 }

@@ -35,7 +35,7 @@ func (s *stepper) inheritedKeyFire(next *jobdef.Spec) clock.Micros {
 // debouncedKeyFire returns the KeyFire for a debounced definition, which needs a key that no earlier
 // payload has used. Its start time serves, unless a waiting manual retry receives the new payload.
 func (s *stepper) debouncedKeyFire(next *jobdef.Spec) clock.Micros {
-	if !s.hasSchedule(next.Schedule) {
+	if !s.hasSchedule(next.FireSchedule()) {
 		return 0
 	}
 	return s.state.pendingFire(0)

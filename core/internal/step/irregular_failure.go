@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // maxFailedRequests limits IrregularFailure.Requests.
@@ -21,9 +22,9 @@ type IrregularFailure struct {
 // A FailedRequest is the latest failure of a backfilled time, or of a set of custom values. Only a success
 // for the same time or with the same values removes it.
 type FailedRequest struct {
-	Fire clock.Micros `json:"f"`
-	Kind OutcomeKind  `json:"k"`
-	End  clock.Micros `json:"e"`
+	Fire clock.Micros        `json:"f"`
+	Kind jobtype.OutcomeKind `json:"k"`
+	End  clock.Micros        `json:"e"`
 
 	For    clock.Micros `json:"for,omitempty"` // the backfilled time
 	Values uint64       `json:"v,omitempty"`   // a hash, because the state has no room for the values
@@ -36,11 +37,11 @@ type FailedRequest struct {
 }
 
 // Work returns the kind of work that has failed.
-func (r *FailedRequest) Work() Work {
+func (r *FailedRequest) Work() jobtype.Work {
 	if r.For != 0 {
-		return PastWork
+		return jobtype.PastWork
 	}
-	return CustomWork
+	return jobtype.CustomWork
 }
 
 // isRepeatedBy reports whether run does the same work as the request.
@@ -48,7 +49,7 @@ func (r *FailedRequest) isRepeatedBy(run *Run) bool {
 	switch {
 	case r.Merged > 0:
 		return false
-	case r.Work() == PastWork:
+	case r.Work() == jobtype.PastWork:
 		return r.For == run.workTime()
 	}
 	return r.Values == run.hashOfValues()
@@ -75,9 +76,9 @@ func (s *stepper) trackIrregularFailure(ended *EndedRun) {
 	failure := s.state.CurrentIrregularFailure()
 	switch {
 	case ended.Run.Retired != nil:
-	case ended.Kind.IsFailure() && ended.Work != RegularWork:
+	case ended.Kind.IsFailure() && ended.Work != jobtype.RegularWork:
 		failure = s.withIrregularFailure(failure, ended)
-	case ended.Kind != Succeeded, failure == nil:
+	case ended.Kind != jobtype.Succeeded, failure == nil:
 	case s.spec.EveryPod == "" || s.clearsFailure(&ended.Run, &failure.LatestFailure):
 		failure = failure.withRequests(withoutRepeated(failure.Requests, &ended.Run))
 	}
@@ -88,7 +89,7 @@ func (s *stepper) trackIrregularFailure(ended *EndedRun) {
 func (s *stepper) withIrregularFailure(old *IrregularFailure, ended *EndedRun) *IrregularFailure {
 	run := &ended.Run
 	request := FailedRequest{Fire: run.Fire, Kind: ended.Kind, End: ended.End}
-	if ended.Work == PastWork {
+	if ended.Work == jobtype.PastWork {
 		request.For = run.workTime()
 	} else {
 		request.Values = run.hashOfValues()
@@ -131,7 +132,7 @@ func (f *IrregularFailure) withRequests(requests []FailedRequest) *IrregularFail
 // withdrawIrregularFailure updates state.IrregularFailure for a run that was recorded as lost.
 func (s *stepper) withdrawIrregularFailure(ended *EndedRun) {
 	old := s.state.IrregularFailure
-	if old == nil || ended.Kind != Succeeded {
+	if old == nil || ended.Kind != jobtype.Succeeded {
 		return
 	}
 	requests := slices.Clone(old.Requests)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/timetext"
 )
@@ -31,8 +32,8 @@ const (
 // acceptRequired handles a run of the required job with the given ID. It returns false if the job
 // has no room, so that the run has to stay in the outbox.
 func (s *stepper) acceptRequired(job string, delivery *Delivery, run *downstreamRun) bool {
-	if run.kind != Succeeded {
-		s.skipDownstream(run, SkippedMisfire, fmt.Sprintf("the job requires a success, but the outcome is %s", run.kind))
+	if run.kind != jobtype.Succeeded {
+		s.skipDownstream(run, jobtype.SkippedMisfire, fmt.Sprintf("the job requires a success, but the outcome is %s", run.kind))
 		return true
 	}
 	if run.partial {
@@ -145,7 +146,7 @@ func (s *stepper) recordUnpaired(all, skipped Join) {
 		return
 	}
 	reason := fmt.Sprintf("no success of %s within %s of this run", s.missingFor(all, skipped[i]), timetext.Short(s.spec.RequiresWithin))
-	s.skipDownstream(skipped[i].run(), SkippedMisfire, reason)
+	s.skipDownstream(skipped[i].run(), jobtype.SkippedMisfire, reason)
 }
 
 // limitWaiting skips the oldest waiting success if there are too many. Refusing the newest one
@@ -156,7 +157,7 @@ func (s *stepper) limitWaiting(all Join) Join {
 		return all
 	}
 	reason := fmt.Sprintf("still waiting for %s after %d later successes", s.missingFor(all, waiting[0]), maxWaitingSuccesses)
-	s.skipDownstream(waiting[0].run(), SkippedMisfire, reason)
+	s.skipDownstream(waiting[0].run(), jobtype.SkippedMisfire, reason)
 	marked := slices.Clone(all)
 	marked[slices.Index(all, waiting[0])].Settled = true
 	return marked

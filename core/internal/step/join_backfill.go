@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -14,7 +15,7 @@ import (
 
 // FromBackfill reports whether a backfill has caused the run, directly or through upstream jobs.
 func (r *Run) FromBackfill() bool {
-	return r.Cause == CauseBackfill || (r.Origin != nil && r.Origin.backfill)
+	return r.Cause == jobtype.CauseBackfill || (r.Origin != nil && r.Origin.backfill)
 }
 
 func (j Join) backfilled() Join {

@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // reschedule sets the window of the join, and the hours at which each required job runs.
@@ -18,9 +19,9 @@ func (m *joinModel) reschedule(window time.Duration, inOrder bool, hours ...stri
 	report.RequiresWithin = window
 	m.add(report)
 	for i, id := range m.required {
-		job := jobdef.Job{ID: id, Schedule: schedule.Cron("59 "+hours[i]+" * * *", "UTC"), OnSuccess: []string{"report"}}
+		job := jobdef.Job{ID: id, Schedule: jobtype.Schedule(schedule.Cron("59 "+hours[i]+" * * *", "UTC")), OnSuccess: []string{"report"}}
 		if !inOrder {
-			job.Overlap = jobdef.OverlapAllow
+			job.Overlap = jobtype.OverlapAllow
 		}
 		m.add(job)
 	}
@@ -32,7 +33,7 @@ func (m *joinModel) addIntermediateJobs() {
 		job := m.records[id].spec.Job
 		m.sources[i] = fmt.Sprint("extract", i)
 		m.add(jobdef.Job{ID: m.sources[i], Schedule: job.Schedule, Overlap: job.Overlap, OnSuccess: []string{id}})
-		job.Schedule = schedule.Manual()
+		job.Schedule = jobtype.Schedule(schedule.Manual())
 		m.add(job)
 	}
 }

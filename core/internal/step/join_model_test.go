@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A joinModel runs the records of a join and its upstream jobs in a random order. The model is that
@@ -38,11 +39,11 @@ func newJoinModel(t *testing.T, seed uint64, jobs int) *joinModel {
 		id := fmt.Sprint(i, strings.Repeat("x", 198)) // long IDs test the size of the record
 		m.required = append(m.required, id)
 		nightly := schedule.Cron(fmt.Sprintf("%d 20 * * *", m.random.IntN(60)), "UTC")
-		m.add(jobdef.Job{ID: id, Schedule: nightly, Overlap: jobdef.OverlapAllow, OnSuccess: []string{"report"}})
+		m.add(jobdef.Job{ID: id, Schedule: jobtype.Schedule(nightly), Overlap: jobtype.OverlapAllow, OnSuccess: []string{"report"}})
 	}
 	m.sources = slices.Clone(m.required)
 	m.times = map[string][]clock.Micros{}
-	m.add(jobdef.Job{ID: "report", Schedule: schedule.Manual(), Overlap: jobdef.OverlapAllow, Requires: m.required, RequiresWithin: time.Hour})
+	m.add(jobdef.Job{ID: "report", Schedule: jobtype.Schedule(schedule.Manual()), Overlap: jobtype.OverlapAllow, Requires: m.required, RequiresWithin: time.Hour})
 	return m
 }
 
@@ -65,9 +66,9 @@ func (m *joinModel) advance(id string) {
 		if run.Claim == "" || m.random.IntN(2) == 0 {
 			continue
 		}
-		result := RunResult{Claim: run.Claim, Kind: Failed, At: record.env.Now}
+		result := RunResult{Claim: run.Claim, Kind: jobtype.Failed, At: record.env.Now}
 		if id == "report" || m.random.Float64() >= m.failures {
-			result.Kind = Succeeded
+			result.Kind = jobtype.Succeeded
 			m.nights[id][int((run.Nominal-firstNight)/clock.Day)]++
 			m.times[id] = append(m.times[id], run.Nominal)
 		}
@@ -215,8 +216,8 @@ func TestRelease_JoinOfLongBackfills(t *testing.T) {
 func TestJoinCountsALateSuccessThroughOnEnd(t *testing.T) {
 	m := newJoinModel(t, 1, 1)
 	id := m.required[0]
-	m.add(jobdef.Job{ID: "cleanup", Schedule: schedule.Manual()})
-	m.add(jobdef.Job{ID: id, Schedule: schedule.Manual(), OnEnd: []string{"cleanup", "report"}})
+	m.add(jobdef.Job{ID: "cleanup", Schedule: jobtype.Schedule(schedule.Manual())})
+	m.add(jobdef.Job{ID: id, Schedule: jobtype.Schedule(schedule.Manual()), OnEnd: []string{"cleanup", "report"}})
 	upstream := m.records[id]
 	run := upstream.step(Event{Type: EventRunNow}).Start[0]
 	upstream.step(Event{Type: EventReleased, Claim: run.Claim})
@@ -225,7 +226,7 @@ func TestJoinCountsALateSuccessThroughOnEnd(t *testing.T) {
 		t.Fatalf("the run is not lost: %+v", upstream.st.Counts)
 	}
 
-	upstream.step(Event{Type: EventFinished, Run: &run, Claim: run.Claim, Kind: Succeeded, At: upstream.env.Now})
+	upstream.step(Event{Type: EventFinished, Run: &run, Claim: run.Claim, Kind: jobtype.Succeeded, At: upstream.env.Now})
 	m.deliver(id)
 	m.deliver(id)
 	for _, job := range []string{"cleanup", "report"} {
@@ -238,14 +239,14 @@ func TestJoinCountsALateSuccessThroughOnEnd(t *testing.T) {
 func TestJoinDoesNotCountAnEveryPodJobThatEndsCancelled(t *testing.T) {
 	m := newJoinModel(t, 1, 1)
 	id := m.required[0]
-	upstream := newFleetRecord(t, jobdef.Job{ID: id, Schedule: schedule.Manual(), EveryPod: jobdef.AllPods, OnSuccess: []string{"report"}}, 2)
+	upstream := newFleetRecord(t, jobdef.Job{ID: id, Schedule: jobtype.Schedule(schedule.Manual()), EveryPod: jobdef.AllPods, OnSuccess: []string{"report"}}, 2)
 	m.records[id] = upstream
 	upstream.step(Event{Type: EventRunNow})
-	upstream.finishAll(func(run *Run) OutcomeKind {
+	upstream.finishAll(func(run *Run) jobtype.OutcomeKind {
 		if run.Fire == upstream.st.Runs[0].Fire {
-			return Succeeded
+			return jobtype.Succeeded
 		}
-		return Cancelled
+		return jobtype.Cancelled
 	})
 	m.deliver(id)
 	if runs := m.records["report"].st.Runs; len(runs) > 0 {

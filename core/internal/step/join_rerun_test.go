@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // scheduledNight is the first night in which the jobs of a joinModel run on schedule.
@@ -24,7 +25,7 @@ func (m *joinModel) runNight(night, failing int) {
 		m.moveTo(night, job)
 		m.records[id].step()
 		if job == failing {
-			m.records[id].finishAll(func(*Run) OutcomeKind { return Failed })
+			m.records[id].finishAll(func(*Run) jobtype.OutcomeKind { return jobtype.Failed })
 		}
 		m.finish(1)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -55,7 +56,7 @@ func (state *State) TaskDue(spec *jobdef.Spec) clock.Micros {
 	}
 	run := &state.Runs[0]
 	past := run.PastAttempts
-	if spec.Ordered || len(past) == 0 || past[len(past)-1].Kind == Lost {
+	if spec.Ordered || len(past) == 0 || past[len(past)-1].Kind == jobtype.Lost {
 		return run.Fire
 	}
 	return run.Due

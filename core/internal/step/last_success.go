@@ -6,6 +6,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // LastSuccess returns when the job's regular work last succeeded, or 0 if that is unknown.
@@ -19,7 +20,7 @@ func (state *State) LastSuccess() clock.Micros {
 func (state *State) newestSuccess(outcomes []RecentOutcome) clock.Micros {
 	for i := len(outcomes) - 1; i >= 0; i-- {
 		o := &outcomes[i]
-		if o.Kind == Succeeded && o.Work == RegularWork && !state.failingAt(o.Fire) && !state.triggerIsLive(triggerOf(o.Fire)) {
+		if o.Kind == jobtype.Succeeded && o.Work == jobtype.RegularWork && !state.failingAt(o.Fire) && !state.triggerIsLive(triggerOf(o.Fire)) {
 			return o.End
 		}
 	}
@@ -55,7 +56,7 @@ func (state *State) dropOldest(n int) {
 // time, so the run must have done all work up to its fire time. That excludes every backfilled or
 // customized run, even if it is the job's regular work.
 func (s *stepper) trackSuccess(ended *EndedRun) {
-	counts := ended.Kind == Succeeded && !ended.Run.FromBackfill() && ended.Run.Retired == nil
+	counts := ended.Kind == jobtype.Succeeded && !ended.Run.FromBackfill() && ended.Run.Retired == nil
 	if !counts || s.spec.Enqueued() || ended.Run.customized(s.spec) {
 		return
 	}
@@ -90,7 +91,7 @@ func (state *State) LastSuccessFire(spec *jobdef.Spec) clock.Micros {
 		o := &state.Recent[i]
 		scheduled := o.Fire%clock.Millisecond == 0
 		afterEdit := uint64(o.Fire) > spec.Rev
-		if o.Kind == Succeeded && scheduled && afterEdit {
+		if o.Kind == jobtype.Succeeded && scheduled && afterEdit {
 			return max(state.SuccessFire, o.Fire)
 		}
 	}

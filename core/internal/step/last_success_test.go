@@ -6,19 +6,20 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // triggerOnce runs the job on all of its pods. The run on the last pod ends with kind.
-func (f *fleetRecord) triggerOnce(kind OutcomeKind) (ended time.Time) {
+func (f *fleetRecord) triggerOnce(kind jobtype.OutcomeKind) (ended time.Time) {
 	f.t.Helper()
 	pods := f.env.Pods(nil)
 	for f.step(Event{Type: EventRunNow}); len(f.st.Runs) > 0; {
 		ended = f.env.Now.Time()
-		f.finishAll(func(r *Run) OutcomeKind {
+		f.finishAll(func(r *Run) jobtype.OutcomeKind {
 			if r.Owner() == pods[len(pods)-1] {
 				return kind
 			}
-			return Succeeded
+			return jobtype.Succeeded
 		})
 	}
 	return ended
@@ -34,14 +35,14 @@ func (f *fleetRecord) wantLastSuccess(want time.Time) {
 func TestLastSuccessOutlivesTheHistory(t *testing.T) {
 	for pods, selector := range map[int]string{1: "", 3: jobdef.AllPods} {
 		for _, keep := range []int{-1, 1, 2, 8} {
-			f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Manual(), EveryPod: selector, Keep: keep}, pods)
+			f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Manual()), EveryPod: selector, Keep: keep}, pods)
 			for range 2 {
-				success := f.triggerOnce(Succeeded)
+				success := f.triggerOnce(jobtype.Succeeded)
 				if keep > 0 && f.st.extended() {
 					t.Errorf("keep %d: a healthy job has the extension %s", keep, encodeExtension(&f.st))
 				}
 				for range 10 {
-					f.triggerOnce(Failed)
+					f.triggerOnce(jobtype.Failed)
 					f.wantLastSuccess(success)
 				}
 			}
@@ -50,10 +51,10 @@ func TestLastSuccessOutlivesTheHistory(t *testing.T) {
 }
 
 func TestLastSuccessSurvivesAnEditButNotDeletion(t *testing.T) {
-	f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Manual()}, 1)
-	success := f.triggerOnce(Succeeded)
-	f.triggerOnce(Failed)
-	shorter := Event{Type: EventPut, Job: &jobdef.Job{ID: "job", Schedule: schedule.Manual(), Keep: 1}}
+	f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Manual())}, 1)
+	success := f.triggerOnce(jobtype.Succeeded)
+	f.triggerOnce(jobtype.Failed)
+	shorter := Event{Type: EventPut, Job: &jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Manual()), Keep: 1}}
 	f.step(shorter)
 	f.wantLastSuccess(success)
 	f.step(Event{Type: EventDelete})

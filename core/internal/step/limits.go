@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 const (
@@ -40,7 +40,7 @@ const (
 func (state *State) QueueFull() bool { return !state.hasRoomFor("") }
 
 // hasRoomFor reports whether the job can queue a run with the given parameter values.
-func (state *State) hasRoomFor(params jobdef.Values) bool {
+func (state *State) hasRoomFor(params jobtype.ParamValues) bool {
 	if len(state.Runs)+len(state.Rollouts) >= simswitch.MaxLiveRuns {
 		return false
 	}
@@ -61,7 +61,7 @@ func (state *State) fit() {
 		return
 	}
 	for i := range state.Runs {
-		state.Runs[i].Cancel = cliptext.Head(state.Runs[i].Cancel, shortCancel)
+		state.Runs[i].Cancel = textutil.Head(state.Runs[i].Cancel, shortCancel)
 	}
 	for len(state.Recent) > 1 && state.oversized() {
 		state.dropOldest(len(state.Recent) / 2)

@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/schedule"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -60,7 +61,7 @@ func (f *fleetRecord) step(events ...Event) Effects {
 }
 
 // finishAll ends every claimed run with the outcome that result chooses.
-func (f *fleetRecord) finishAll(result func(*Run) OutcomeKind) {
+func (f *fleetRecord) finishAll(result func(*Run) jobtype.OutcomeKind) {
 	f.t.Helper()
 	var events []Event
 	for i := range f.st.Runs {
@@ -73,14 +74,14 @@ func (f *fleetRecord) finishAll(result func(*Run) OutcomeKind) {
 
 func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 	name := func(i int) string { return fmt.Sprintf("%0*d", validate.MaxID, i) }
-	job := jobdef.Job{ID: "each", Schedule: schedule.Manual(), EveryPod: jobdef.AllPods, Retry: jobdef.Retry{Max: 1, Delay: time.Millisecond}}
+	job := jobdef.Job{ID: "each", Schedule: jobtype.Schedule(schedule.Manual()), EveryPod: jobdef.AllPods, Retry: jobtype.Retry{Max: 1, Delay: time.Millisecond}}
 	done := &DeliveryAck{Accepted: map[string]clock.Micros{}}
 	for i := range jobdef.MaxDownstreamJobs {
 		job.OnSuccess, job.OnEnd = append(job.OnSuccess, name(i)), append(job.OnEnd, name(100+i))
 		done.Accepted[name(i)], done.Accepted[name(100+i)] = clock.MaxInstant, clock.MaxInstant
 	}
 	f := newFleetRecord(t, job, maxPods)
-	largestRequest := FailedRequest{Fire: f.env.Now, Kind: TimedOut, End: f.env.Now, Values: math.MaxUint64, OtherPods: maxPods}
+	largestRequest := FailedRequest{Fire: f.env.Now, Kind: jobtype.TimedOut, End: f.env.Now, Values: math.MaxUint64, OtherPods: maxPods}
 	for round := 0; f.st.Counts.Succeeded < 3*maxPods; round++ {
 		if round == 500 {
 			t.Fatalf("the job is stuck: %+v", f.st.Counts)
@@ -95,11 +96,13 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 			f.st.Counts.Fires++
 			f.st.Counts.Failed++
 			f.st.IrregularFailure = &IrregularFailure{
-				Fire: clock.MaxInstant, Kind: Failed, Error: strings.Repeat("\x00", maxBriefText),
+				Fire: clock.MaxInstant, Kind: jobtype.Failed, Error: strings.Repeat("\x00", maxBriefText),
 				Requests: slices.Repeat([]FailedRequest{largestRequest}, maxFailedRequests),
 			}
 		}
-		f.finishAll(func(r *Run) OutcomeKind { return []OutcomeKind{Failed, Succeeded}[r.Attempt-1] })
+		f.finishAll(func(r *Run) jobtype.OutcomeKind {
+			return []jobtype.OutcomeKind{jobtype.Failed, jobtype.Succeeded}[r.Attempt-1]
+		})
 		if round%4 == 0 {
 			f.step(Event{Type: EventDeliveryAck, Ack: done})
 		}
@@ -107,7 +110,7 @@ func TestLargestJobFitsIntoItsRecord(t *testing.T) {
 }
 
 func TestTooManyPodsFailTheTrigger(t *testing.T) {
-	f := newFleetRecord(t, jobdef.Job{ID: "each", Schedule: schedule.Manual(), EveryPod: jobdef.AllPods}, maxPods+1)
+	f := newFleetRecord(t, jobdef.Job{ID: "each", Schedule: jobtype.Schedule(schedule.Manual()), EveryPod: jobdef.AllPods}, maxPods+1)
 	ef := f.step(Event{Type: EventRunNow})
 	if len(ef.Ended) != 1 || !strings.Contains(ef.Ended[0].Error, "matches 501 pods") || len(f.st.Runs) > 0 {
 		t.Errorf("outcomes are %+v, with %d live runs", ef.Ended, len(f.st.Runs))
@@ -115,28 +118,28 @@ func TestTooManyPodsFailTheTrigger(t *testing.T) {
 }
 
 func TestFailureOnOnePodLastsUntilAllSucceed(t *testing.T) {
-	f := newFleetRecord(t, jobdef.Job{ID: "each", Schedule: schedule.Manual(), EveryPod: jobdef.AllPods, Keep: 1}, 200)
+	f := newFleetRecord(t, jobdef.Job{ID: "each", Schedule: jobtype.Schedule(schedule.Manual()), EveryPod: jobdef.AllPods, Keep: 1}, 200)
 	broken := f.env.Pods(nil)[100]
-	for i, result := range []OutcomeKind{Failed, Failed, Succeeded} {
+	for i, result := range []jobtype.OutcomeKind{jobtype.Failed, jobtype.Failed, jobtype.Succeeded} {
 		for f.step(Event{Type: EventRunNow}); len(f.st.Runs) > 0; {
 			if i > 0 && f.st.Failure == nil {
 				t.Fatalf("trigger %d cleared the failure before it ended", i)
 			}
-			f.finishAll(func(r *Run) OutcomeKind {
+			f.finishAll(func(r *Run) jobtype.OutcomeKind {
 				if r.Owner() == broken {
 					return result
 				}
-				return Succeeded
+				return jobtype.Succeeded
 			})
 		}
-		if got := f.st.CurrentFailure(f.spec); (got != nil) != (result == Failed) || got != nil && (got.Triggers != i+1 || got.Session != broken) {
+		if got := f.st.CurrentFailure(f.spec); (got != nil) != (result == jobtype.Failed) || got != nil && (got.Triggers != i+1 || got.Session != broken) {
 			t.Errorf("after trigger %d the failure is %+v", i, got)
 		}
 	}
 }
 
 func TestSkipWithoutStoredRangesCanBeUndone(t *testing.T) {
-	f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Every(time.Hour)}, 1)
+	f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Every(time.Hour))}, 1)
 	next := f.st.Cursor
 	f.step(Event{Type: EventSkip, Until: scriptDay + clock.Day})
 	f.st.Skips = nil // a stored state can lack the skip ranges
@@ -146,11 +149,11 @@ func TestSkipWithoutStoredRangesCanBeUndone(t *testing.T) {
 }
 
 func TestFailureOutlivesAShortHistory(t *testing.T) {
-	f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Manual(), Keep: -1}, 1)
-	for _, result := range []OutcomeKind{Failed, Succeeded} {
+	f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Manual()), Keep: -1}, 1)
+	for _, result := range []jobtype.OutcomeKind{jobtype.Failed, jobtype.Succeeded} {
 		f.step(Event{Type: EventRunNow})
-		f.finishAll(func(*Run) OutcomeKind { return result })
-		if got := f.st.CurrentFailure(f.spec); (got != nil) != (result == Failed) {
+		f.finishAll(func(*Run) jobtype.OutcomeKind { return result })
+		if got := f.st.CurrentFailure(f.spec); (got != nil) != (result == jobtype.Failed) {
 			t.Errorf("after a run %s, the failure is %+v", result, got)
 		}
 	}

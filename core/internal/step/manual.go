@@ -8,10 +8,11 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
-func (s *stepper) runNow(given jobdef.Values) {
+func (s *stepper) runNow(given jobtype.ParamValues) {
 	params, err := s.spec.Bind(given)
 	if err != nil {
 		s.effects.Err = err
@@ -30,7 +31,7 @@ func (s *stepper) runNow(given jobdef.Values) {
 		Fire:    f,
 		Nominal: s.env.Now - s.env.Now%clock.Millisecond,
 		Attempt: 1,
-		Cause:   CauseManual,
+		Cause:   jobtype.CauseManual,
 		Due:     s.env.Now,
 		Params:  params,
 	}
@@ -93,7 +94,7 @@ func (f *BackfillRange) Spec(current *jobdef.Spec) *jobdef.Spec {
 	if err != nil {
 		return current
 	}
-	return jobdef.NewSpec(jobdef.Job{ID: current.ID, Schedule: pinned.Excluding(current.Resolved.Exclusions())}, 0)
+	return jobdef.NewSpec(jobdef.Job{ID: current.ID, Schedule: jobtype.Schedule(pinned.Excluding(current.Resolved.Exclusions()))}, 0)
 }
 
 // endBackfills stops all backfills in progress. Runs that they have already created are not
@@ -109,7 +110,7 @@ func (s *stepper) endBackfills() {
 // time, unless the overlap policy is "allow".
 func (s *stepper) claimBackfill() {
 	for s.state.ReadyBackfill() >= 0 && s.canStartBackfillRun() {
-		if s.spec.Overlap != jobdef.OverlapAllow {
+		if s.spec.Overlap != jobtype.OverlapAllow {
 			s.state.BusySince = max(s.state.BusySince, s.env.Now)
 		}
 		s.claim(s.addBackfillRun())
@@ -121,7 +122,7 @@ func (s *stepper) claimBackfill() {
 
 // overtakesBackfill reports whether this step starts a run while no backfilled run is live.
 func (s *stepper) overtakesBackfill() bool {
-	backfilled := func(r Run) bool { return r.Cause == CauseBackfill }
+	backfilled := func(r Run) bool { return r.Cause == jobtype.CauseBackfill }
 	return len(s.effects.Start) > 0 && !slices.ContainsFunc(s.state.Runs, backfilled)
 }
 
@@ -131,7 +132,7 @@ func (s *stepper) addBackfillRun() int {
 	i := s.state.ReadyBackfill()
 	s.state.Backfills = slices.Clone(s.state.Backfills)
 	backfill := &s.state.Backfills[i]
-	run := Run{Fire: s.manualFire(), Nominal: backfill.Next, Attempt: 1, Cause: CauseBackfill, Due: s.env.Now}
+	run := Run{Fire: s.manualFire(), Nominal: backfill.Next, Attempt: 1, Cause: jobtype.CauseBackfill, Due: s.env.Now}
 	backfill.Next = backfill.Spec(s.spec).Next(backfill.Next)
 	if backfill.Next == 0 || backfill.Next >= backfill.To {
 		s.state.Backfills = slices.Delete(s.state.Backfills, i, i+1)
@@ -148,7 +149,7 @@ func (s *stepper) canStartBackfillRun() bool {
 // marked, so that its pod cancels the handler. A failed run that is reported apart is dismissed.
 func (s *stepper) cancel(fire clock.Micros, reason string) {
 	if fire == s.state.Cursor && s.state.QueuedInGroup(s.spec, s.env.Now) {
-		s.add(CauseSchedule)
+		s.add(jobtype.CauseSchedule)
 	}
 	for i := range s.state.Runs {
 		r := &s.state.Runs[i]
@@ -162,7 +163,7 @@ func (s *stepper) cancel(fire clock.Micros, reason string) {
 			return
 		}
 		queuedManual := r.queuedManual() // a queued manual trigger causes no overlaps
-		s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
+		s.end(i, EndedRun{Kind: jobtype.Cancelled, End: s.env.Now, Reason: reason})
 		if !queuedManual {
 			s.runEnded(s.env.Now)
 		}

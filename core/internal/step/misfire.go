@@ -3,6 +3,7 @@ package step
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // isMisfire reports whether fire is late enough to be a misfire. due is fire plus its jitter.
@@ -25,17 +26,17 @@ func (s *stepper) misfire() (run, again bool) {
 	m := &s.spec.Misfire
 	cutoff := s.env.Now - s.spec.MisfireThreshold(s.state.Cursor) - 1 // fire times due by this time are misfires
 	missed := cutoff
-	if m.Mode == jobdef.MisfireOnce {
+	if m.Mode == jobtype.MisfireOnce {
 		missed = s.env.Now
 	}
 	last, n := s.spec.CountDue(s.state.Cursor, missed, s.budget)
 	more := n > 0 && n >= s.budget && s.spec.Resolved.Stride() == 0
-	keep := m.RunLimit()
+	keep := s.spec.MisfireLimit()
 	if drop := n - keep; drop > 0 {
 		if keep > 0 {
 			last = s.spec.NthAfter(s.state.Cursor, drop-1)
 		}
-		s.skipRange(last, drop, SkippedMisfire, "")
+		s.skipRange(last, drop, jobtype.SkippedMisfire, "")
 		return false, !more
 	}
 	if more { // the budget ran out before the newest fire times were found
@@ -45,7 +46,7 @@ func (s *stepper) misfire() (run, again bool) {
 
 	if until := clock.FromDuration(m.Until); until > 0 && s.env.Now-s.spec.DueAt(s.state.Cursor) >= until {
 		last, n := s.spec.CountDue(s.state.Cursor, min(s.env.Now-until, cutoff), s.budget)
-		s.skipRange(last, n, SkippedMisfire, "too old to run")
+		s.skipRange(last, n, jobtype.SkippedMisfire, "too old to run")
 		return false, true
 	}
 	return true, false

@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -63,7 +64,7 @@ func (s *stepper) retire(reason string, selected func(*Run) bool) {
 		switch r := &s.state.Runs[i]; {
 		case r.Retired != nil || !selected(r): // left unchanged
 		case r.Claim == "":
-			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
+			s.end(i, EndedRun{Kind: jobtype.Cancelled, End: s.env.Now, Reason: reason})
 		default:
 			r.Retired = &retirement{reason: reason, links: linksOf(s.spec)}
 		}

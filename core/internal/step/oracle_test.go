@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // An oracle computes a job's fire times from its schedule, independently of the cursor. It sees
@@ -42,7 +43,7 @@ func (o *oracle) after(t clock.Micros) clock.Micros {
 	if nb := clock.FromTime(o.spec.NotBefore); t < nb {
 		t = nb - 1
 	}
-	f := clock.FromTime(o.spec.Schedule.Next(t.Time()))
+	f := clock.FromTime(o.spec.FireSchedule().Next(t.Time()))
 	if na := clock.FromTime(o.spec.NotAfter); na != 0 && f > na {
 		return 0
 	}
@@ -59,18 +60,18 @@ func (o *oracle) wrote(before, next *State, ef *Effects, events []Event, now clo
 			o.resume(now) // the same step may decide a one-off's fire time or apply a stored skip
 		}
 	}
-	if ef.Spec != nil && o.spec != nil && o.spec.Schedule != ef.Spec.Schedule || next.Mode == ModeDeleted && o.mode != ModeDeleted {
+	if ef.Spec != nil && o.spec != nil && o.spec.FireSchedule() != ef.Spec.FireSchedule() || next.Mode == ModeDeleted && o.mode != ModeDeleted {
 		o.takeBackSkips(now)
 	}
 	for i := range ef.Ended {
-		if x := &ef.Ended[i]; x.Run.Attempt > 0 && x.Reason == SkipReasonPrefix+": test" { // a skipped run does not count
+		if x := &ef.Ended[i]; x.Run.Attempt > 0 && x.Reason == jobtype.SkipReasonPrefix+": test" { // a skipped run does not count
 			if o.claimed--; o.next == 0 {
 				o.open(now)
 			}
 		}
 	}
 	o.before, o.old, o.oldNext = o.claimed, o.spec, o.next
-	if sp := ef.Spec; sp != nil && o.spec != nil && next.Mode != ModeDeleted && o.spec.Schedule == sp.Schedule &&
+	if sp := ef.Spec; sp != nil && o.spec != nil && next.Mode != ModeDeleted && o.spec.FireSchedule() == sp.FireSchedule() &&
 		(!o.spec.NotBefore.Equal(sp.NotBefore) || !o.spec.NotAfter.Equal(sp.NotAfter)) && (o.next == 0 || o.next > now) {
 		o.takeBackSkips(now) // the same step applies the skips again, within the new bounds
 		if err := o.put(sp, now); err != nil {
@@ -242,20 +243,20 @@ func (o *oracle) skipped(x *EndedRun, before *State, ef *Effects, now clock.Micr
 	first, last := sp.DueAt(x.Run.Fire), sp.DueAt(x.Through)
 	name := fmt.Sprintf("%s to %s", clockText(x.Run.Fire), clockText(x.Through))
 	switch {
-	case x.Kind == SkippedMisfire && x.Reason == SkipReasonPrefix+": test":
+	case x.Kind == jobtype.SkippedMisfire && x.Reason == jobtype.SkipReasonPrefix+": test":
 		if n := len(o.early); n == 0 || o.early[n-1] != o.last {
 			o.early = []clock.Micros{o.last}
 		}
 		for f := x.Run.Fire; f != 0 && f <= x.Through; f = o.after(f) {
 			o.early = append(o.early, f)
 		}
-	case x.Kind == SkippedMisfire && x.Reason != "" && x.Reason != "too old to run":
+	case x.Kind == jobtype.SkippedMisfire && x.Reason != "" && x.Reason != "too old to run":
 		if x.Through > now {
 			return fmt.Errorf("%s: %s at %s, before they passed", name, x.Reason, clockText(now))
 		}
-	case x.Kind == SkippedMisfire:
+	case x.Kind == jobtype.SkippedMisfire:
 		late, following := last, o.spec.DueAt(o.after(x.Through))
-		if sp.Misfire.Mode == jobdef.MisfireOnce && x.Reason == "" && following != 0 && following <= now {
+		if sp.Misfire.Mode == jobtype.MisfireOnce && x.Reason == "" && following != 0 && following <= now {
 			late = first // only the latest due fire time runs
 		}
 		if now-late <= lateness(sp, x.Run.Fire) {
@@ -263,9 +264,9 @@ func (o *oracle) skipped(x *EndedRun, before *State, ef *Effects, now clock.Micr
 		}
 	case last > now+slack:
 		return fmt.Errorf("%s were skipped as overlaps at %s, before they were due", name, clockText(now))
-	case sp.Overlap == jobdef.OverlapAllow && x.Through > before.OverlapUntil:
+	case sp.Overlap == jobtype.OverlapAllow && x.Through > before.OverlapUntil:
 		return fmt.Errorf("%s are overlaps under allow with %d live", name, len(before.Runs))
-	case sp.Overlap == jobdef.OverlapAllow:
+	case sp.Overlap == jobtype.OverlapAllow:
 	case x.Reason == "replaced":
 		// A fire time that came due during the run also replaces the backlog.
 		if due := sp.DueAt(o.after(x.Through)); due > now+slack || !o.covers(now, now) {
@@ -286,7 +287,7 @@ func lateness(sp *jobdef.Spec, f clock.Micros) clock.Micros {
 	if until := clock.FromDuration(sp.Misfire.Until); until != 0 {
 		limit = min(max(until, 5*clock.Second), limit)
 	}
-	next := sp.Schedule.For(sp.ID).Next(f.Time())
+	next := sp.FireSchedule().For(sp.ID).Next(f.Time())
 	if next.IsZero() {
 		return limit
 	}
@@ -332,13 +333,13 @@ func (o *oracle) attempts(before, next *State, ef *Effects, events []Event, now 
 			continue
 		}
 		r, ev := next.find(old.Fire), eventOf(events, old.Claim)
-		taken := r == nil && findEnd(ef, old.Fire, Lost) != nil || r != nil && r.Takeovers > old.Takeovers
+		taken := r == nil && findEnd(ef, old.Fire, jobtype.Lost) != nil || r != nil && r.Takeovers > old.Takeovers
 		switch {
 		case taken && (ev == nil || ev.Type != EventReleased) && owners(old.Owner()) != Dead && held(old.Claim) && now <= old.Due+testTTL-slack:
 			return fmt.Errorf("%s was taken from %s, which is alive and holds a claim valid until %s", clockText(old.Fire), old.Owner(), clockText(old.Due))
 		case r != nil && r.Takeovers > old.Takeovers && (r.Takeovers > maxTakeovers || !mayRerun(sp)):
 			return fmt.Errorf("%s was taken over %d times under %s", clockText(old.Fire), r.Takeovers, sp.Recover)
-		case r == nil && findEnd(ef, old.Fire, Lost) != nil && mayRerun(sp) && old.Takeovers < maxTakeovers && next.Mode != ModeDeleted && findEnd(ef, old.Fire, Lost).Run.Retired == nil:
+		case r == nil && findEnd(ef, old.Fire, jobtype.Lost) != nil && mayRerun(sp) && old.Takeovers < maxTakeovers && next.Mode != ModeDeleted && findEnd(ef, old.Fire, jobtype.Lost).Run.Retired == nil:
 			return fmt.Errorf("%s was lost after only %d takeovers with recover=rerun", clockText(old.Fire), old.Takeovers)
 		}
 		if err := o.retried(old, r, ev, ef, before.Mode); err != nil {
@@ -350,11 +351,11 @@ func (o *oracle) attempts(before, next *State, ef *Effects, events []Event, now 
 
 // retried checks that a failed run was retried if and only if it had a retry left.
 func (o *oracle) retried(old, r *Run, ev *Event, ef *Effects, m Mode) error {
-	if ev == nil || ev.Type != EventFinished || ev.Kind != Failed && ev.Kind != TimedOut {
+	if ev == nil || ev.Type != EventFinished || ev.Kind != jobtype.Failed && ev.Kind != jobtype.TimedOut {
 		return nil
 	}
 	left := o.retries[old.Fire] < o.spec.Retry.Max && !ev.Permanent && old.Cancel == "" && m != ModeDeleted && old.Retired == nil
-	if again := r != nil || findEnd(ef, old.Fire, Cancelled) != nil && left; again != left {
+	if again := r != nil || findEnd(ef, old.Fire, jobtype.Cancelled) != nil && left; again != left {
 		return fmt.Errorf("%s was tried again: %t, want %t: retry %d of %d", clockText(old.Fire), again, left, o.retries[old.Fire], o.spec.Retry.Max)
 	}
 	if r == nil {
@@ -376,7 +377,7 @@ func eventOf(events []Event, claim string) *Event {
 	return nil
 }
 
-func findEnd(ef *Effects, fire clock.Micros, kind OutcomeKind) *EndedRun {
+func findEnd(ef *Effects, fire clock.Micros, kind jobtype.OutcomeKind) *EndedRun {
 	for i := range ef.Ended {
 		if x := &ef.Ended[i]; x.Run.Fire == fire && x.Kind == kind && x.Run.Attempt > 0 {
 			return x
@@ -437,7 +438,7 @@ func (o *oracle) administered(next *State, ef *Effects, events []Event, now cloc
 // reschedules reports whether the definition sp replaces or ends the current schedule.
 func (o *oracle) reschedules(sp *jobdef.Spec) bool {
 	old := o.spec
-	return old.Schedule != sp.Schedule || !old.NotBefore.Equal(sp.NotBefore) || !old.NotAfter.Equal(sp.NotAfter) ||
+	return old.FireSchedule() != sp.FireSchedule() || !old.NotBefore.Equal(sp.NotBefore) || !old.NotAfter.Equal(sp.NotAfter) ||
 		sp.MaxRuns > 0 && o.before >= sp.MaxRuns && sp.OneOff() == 0
 }
 
@@ -472,5 +473,5 @@ func (o *oracle) put(sp *jobdef.Spec, now clock.Micros) error {
 // mayRerun is the oracle's rule for repeating a run whose pod died.
 func mayRerun(sp *jobdef.Spec) bool {
 	hasRetries := sp.Retry.Max > 0 && sp.EveryPod == "" && !sp.Enqueued()
-	return sp.Recover == jobdef.RecoverRerun || sp.Recover == jobdef.RecoverAuto && hasRetries
+	return sp.Recover == jobtype.RecoverRerun || sp.Recover == jobtype.RecoverAuto && hasRetries
 }

@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // skipsEagerly reports whether the simulation breaks R5 by skipping overlaps before the run ends.
 func (s *stepper) skipsEagerly() bool {
-	return simswitch.BreakEager && s.spec.Overlap == jobdef.OverlapSkip
+	return simswitch.BreakEager && s.spec.Overlap == jobtype.OverlapSkip
 }
 
 // applyOverlapPolicy handles a due fire time that is blocked by live runs, and reports whether it
@@ -21,7 +21,7 @@ func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
 		return false
 	}
 	switch s.spec.Overlap {
-	case jobdef.OverlapReplace:
+	case jobtype.OverlapReplace:
 		if f := s.overlapping(); s.activeRuns() == 0 || f == 0 || s.spec.DueAt(f) > s.env.Now {
 			return false // backlog does not replace a run
 		}
@@ -32,12 +32,12 @@ func (s *stepper) applyOverlapPolicy(due clock.Micros) bool {
 		s.addLatest(s.env.Now)
 		s.claimWaiting(s.precedesCursor) // the new run can start if the replaced runs were only waiting
 		return true
-	case jobdef.OverlapSkip:
+	case jobtype.OverlapSkip:
 		if simswitch.BreakEager {
-			s.skipRange(s.state.Cursor, 1, SkippedOverlap, "")
+			s.skipRange(s.state.Cursor, 1, jobtype.SkippedOverlap, "")
 			return true
 		}
-	case jobdef.OverlapQueue, jobdef.OverlapAllow: // the fire time waits
+	case jobtype.OverlapQueue, jobtype.OverlapAllow: // the fire time waits
 	}
 	return false // decided when the run ends
 }
@@ -53,9 +53,9 @@ func (s *stepper) replace() {
 			s.effects.Changed = true
 		case r.Claim != "" || r.queuedManual(): // already cancelled, or not replaceable
 		case r.Fresh():
-			s.end(i, EndedRun{Kind: SkippedOverlap, End: s.env.Now, Reason: "replaced"})
+			s.end(i, EndedRun{Kind: jobtype.SkippedOverlap, End: s.env.Now, Reason: "replaced"})
 		default:
-			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: "replaced"})
+			s.end(i, EndedRun{Kind: jobtype.Cancelled, End: s.env.Now, Reason: "replaced"})
 		}
 	}
 }
@@ -66,13 +66,13 @@ func (s *stepper) addLatest(t clock.Micros) {
 	_, n := s.spec.CountDue(s.state.Cursor, t, s.budget)
 	more := n >= s.budget && s.spec.Resolved.Stride() == 0 // the budget ran out before the latest fire time was found
 	if n > 1 {
-		s.skipRange(s.spec.NthAfter(s.state.Cursor, n-2), n-1, SkippedOverlap, "replaced")
+		s.skipRange(s.spec.NthAfter(s.state.Cursor, n-2), n-1, jobtype.SkippedOverlap, "replaced")
 	}
 	if more {
 		s.budget = 0
 		return
 	}
-	s.add(CauseSchedule)
+	s.add(jobtype.CauseSchedule)
 }
 
 // overlapping returns the first undecided fire time that is due after BusySince, and so is an
@@ -95,7 +95,7 @@ func (s *stepper) overlapping() clock.Micros {
 // anyway, and noHandlerRan does nothing.
 func (s *stepper) noHandlerRan(from, to clock.Micros) {
 	anyDue := s.state.Cursor != 0 && s.state.Cursor <= to
-	if !anyDue || s.spec.Overlap == jobdef.OverlapReplace || s.activeRuns() != 1 {
+	if !anyDue || s.spec.Overlap == jobtype.OverlapReplace || s.activeRuns() != 1 {
 		return
 	}
 	if f := s.overlapping(); f != 0 && s.spec.DueAt(f) > from {
@@ -106,7 +106,7 @@ func (s *stepper) noHandlerRan(from, to clock.Micros) {
 // runsOneAtATime reports whether an active run blocks the job's next fire time. An every_pod job
 // decides its overlaps for each pod instead, in fanOut.
 func (s *stepper) runsOneAtATime() bool {
-	return s.spec.Overlap != jobdef.OverlapAllow && s.spec.EveryPod == ""
+	return s.spec.Overlap != jobtype.OverlapAllow && s.spec.EveryPod == ""
 }
 
 // runEnded applies the overlap policy to the fire times that came due during a run that ended at t.
@@ -121,7 +121,7 @@ func (s *stepper) runEnded(t clock.Micros) {
 	}
 	if s.spec.MustRun() {
 		if s.spec.DueAt(s.state.Cursor) <= s.env.Now {
-			s.add(CauseSchedule) // waiting for a run does not make the fire time a misfire
+			s.add(jobtype.CauseSchedule) // waiting for a run does not make the fire time a misfire
 		}
 		return
 	}
@@ -131,20 +131,20 @@ func (s *stepper) runEnded(t clock.Micros) {
 		return // no fire time came due during the run
 	}
 	switch s.spec.Overlap {
-	case jobdef.OverlapReplace: // no step ran when they came due, so queue the latest one here
+	case jobtype.OverlapReplace: // no step ran when they came due, so queue the latest one here
 		s.addLatest(t)
 		return
-	case jobdef.OverlapQueue, jobdef.OverlapSkip, jobdef.OverlapAllow: // decided below
+	case jobtype.OverlapQueue, jobtype.OverlapSkip, jobtype.OverlapAllow: // decided below
 	}
 	if f != s.state.Cursor {
 		s.behind = true // older backlog runs first
 		return
 	}
-	if s.spec.Overlap == jobdef.OverlapQueue { // queue the first overlap and skip the rest
-		s.add(CauseSchedule)
+	if s.spec.Overlap == jobtype.OverlapQueue { // queue the first overlap and skip the rest
+		s.add(jobtype.CauseSchedule)
 	}
 	s.state.OverlapUntil = max(s.state.OverlapUntil, t)
-	if s.skipTo(t, SkippedOverlap, "") {
+	if s.skipTo(t, jobtype.SkippedOverlap, "") {
 		s.state.OverlapUntil = 0
 	}
 }
@@ -153,7 +153,7 @@ func (s *stepper) runEnded(t clock.Micros) {
 func (s *stepper) cancelQueued(reason string) {
 	for i, r := range slices.Backward(s.state.Runs) {
 		if r.Claim == "" {
-			s.end(i, EndedRun{Kind: Cancelled, End: s.env.Now, Reason: reason})
+			s.end(i, EndedRun{Kind: jobtype.Cancelled, End: s.env.Now, Reason: reason})
 		}
 	}
 	s.cancelWaiting(reason, anyRun)

@@ -92,14 +92,14 @@ func (s *stepper) putAndPlace(event *Event) bool {
 	}
 
 	switch imported := event.Source.Progress; {
-	case s.spec.Ordered && event.Task && event.Job.Schedule.Fixed() <= s.env.Now:
+	case s.spec.Ordered && event.Task && event.Job.FireSchedule().Fixed() <= s.env.Now:
 		s.useTicket(fire, placeImmediate)
 	case fire == before.Fire:
 		if s.effects.Changed {
 			s.state.Place = before
 		}
 	case s.spec.Ordered && imported != nil && !imported.Ticket.IsZero():
-		s.state.Place = imported.place(fire)
+		s.state.Place = importedPlace(imported, fire)
 	case s.spec.Ordered && fire > s.env.Now:
 		s.useTicket(fire, placeTimed)
 	default:

@@ -2,29 +2,16 @@ package step
 
 import (
 	"slices"
-	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/validate"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
-// Progress is the part of a job's state that determines which fire times still have to run.
-type Progress struct {
-	Runs  int
-	Fired time.Time
-	Due   time.Time
-	Skips []Skip
-
-	IntervalStart time.Time
-
-	Ticket time.Time
-	Timed  bool
-}
-
-// place returns the place of an imported ordered task.
-func (p *Progress) place(fire clock.Micros) Place {
+// importedPlace returns the place of an imported ordered task.
+func importedPlace(p *jobtype.Progress, fire clock.Micros) Place {
 	place := Place{Fire: fire, Rank: clock.FromTime(p.Ticket), Kind: placeImmediate}
 	if p.Timed {
 		place.Kind = placeTimed
@@ -32,16 +19,9 @@ func (p *Progress) place(fire clock.Micros) Place {
 	return place
 }
 
-// A Skip is a request to skip the fire times in a range.
-type Skip struct {
-	From    time.Time
-	Through time.Time
-	Reason  string
-}
-
 // ProgressOf returns the progress that is exported with a job.
-func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
-	var p Progress
+func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) jobtype.Progress {
+	var p jobtype.Progress
 	queued := 0 // scheduled runs that have not started; these are not exported
 	for i := range state.Runs {
 		if state.Runs[i].queuedScheduled() {
@@ -52,7 +32,7 @@ func ProgressOf(spec *jobdef.Spec, state *State, now clock.Micros) Progress {
 		p.Runs = max(0, int(state.Claimed)-queued)
 	}
 	for _, r := range state.activeSkips(now).Ranges {
-		p.Skips = append(p.Skips, Skip{From: r.From.Time(), Through: r.Through.Time(), Reason: r.Reason})
+		p.Skips = append(p.Skips, jobtype.Skip{From: r.From.Time(), Through: r.Through.Time(), Reason: r.Reason})
 	}
 
 	if spec.AfterCompletion() {
@@ -94,7 +74,7 @@ func (state *State) taskStillDue(spec *jobdef.Spec) bool {
 }
 
 // restoreProgress gives a newly created job the progress that it had in another store.
-func (s *stepper) restoreProgress(next *jobdef.Spec, progress *Progress) {
+func (s *stepper) restoreProgress(next *jobdef.Spec, progress *jobtype.Progress) {
 	if progress == nil {
 		return
 	}
@@ -108,7 +88,7 @@ func (s *stepper) restoreProgress(next *jobdef.Spec, progress *Progress) {
 		active.Ranges = append(active.Ranges, skipRange{
 			From:    clock.FromTime(r.From),
 			Through: clock.FromTime(r.Through),
-			Reason:  cliptext.Head(r.Reason, validate.MaxName),
+			Reason:  textutil.Head(r.Reason, validate.MaxName),
 		})
 	}
 	s.state.Skips = &active

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // TestAfterCompletionProperties applies the moves of TestStepProperties to jobs with an "after
@@ -26,13 +27,13 @@ func TestAfterCompletionProperties(t *testing.T) {
 
 // runAfterCompletion gives a job an "after completion" schedule, and policies that allow it.
 func runAfterCompletion(job *jobdef.Job) {
-	interval := cmp.Or(job.Schedule.CompletionInterval(), job.Schedule.Period(), 10*clock.Minute)
-	job.Schedule = schedule.AfterCompletion(interval.Duration())
-	if job.Overlap != jobdef.OverlapAllow {
-		job.Overlap = jobdef.OverlapSkip
+	interval := cmp.Or(job.FireSchedule().CompletionInterval(), job.FireSchedule().Period(), 10*clock.Minute)
+	job.Schedule = jobtype.Schedule(schedule.AfterCompletion(interval.Duration()))
+	if job.Overlap != jobtype.OverlapAllow {
+		job.Overlap = jobtype.OverlapSkip
 	}
-	if job.Misfire.Mode == jobdef.MisfireAll {
-		job.Misfire.Mode = jobdef.MisfireOnce
+	if job.Misfire.Mode == jobtype.MisfireAll {
+		job.Misfire.Mode = jobtype.MisfireOnce
 	}
 }
 
@@ -59,7 +60,7 @@ func (o *completionOracle) wrote(before, next *State, ef *Effects, _ []Event, no
 		return nil
 	}
 
-	interval := o.spec.Schedule.CompletionInterval()
+	interval := o.spec.FireSchedule().CompletionInterval()
 	active := 0
 	for i := range next.Runs {
 		run := &next.Runs[i]

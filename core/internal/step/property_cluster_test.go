@@ -8,6 +8,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 const (
@@ -250,7 +251,7 @@ func (c *cluster) heal(del bool) error {
 		c.refresh(i)
 		var events []Event
 		for claim := range c.held[c.pods[i].session] {
-			events = append(events, Event{Type: EventFinished, Claim: claim, Kind: Succeeded, Started: c.now - clock.Second, At: c.now})
+			events = append(events, Event{Type: EventFinished, Claim: claim, Kind: jobtype.Succeeded, Started: c.now - clock.Second, At: c.now})
 		}
 		if i > 0 && len(events) == 0 {
 			continue

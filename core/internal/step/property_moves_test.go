@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A testMove is one action in a simulation. The first byte selects the action, and the other two are
@@ -127,7 +128,7 @@ func (c *cluster) report(i, a, b int) error {
 		return nil // the run was claimed ahead and has not started
 	}
 	now := c.now + c.pods[i].skew
-	kind := []OutcomeKind{Succeeded, Succeeded, Failed, Failed, TimedOut, Cancelled}[b%6]
+	kind := []jobtype.OutcomeKind{jobtype.Succeeded, jobtype.Succeeded, jobtype.Failed, jobtype.Failed, jobtype.TimedOut, jobtype.Cancelled}[b%6]
 	ev := Event{Type: EventFinished, Claim: claim, Kind: kind, At: now - clock.Micros(a%4)*3*clock.Millisecond, Permanent: a%11 == 0, After: time.Duration(b%3) * time.Second}
 	if ev.At < max(r.Fire, r.At) {
 		ev.At = now
@@ -153,7 +154,7 @@ func (c *cluster) administer(typ, a, b int) error {
 		if j.Validate() != nil {
 			return nil //nolint:nilerr // such an edit never reaches the step
 		}
-		c.note("put %s max %d", j.Schedule, j.MaxRuns)
+		c.note("put %s max %d", j.FireSchedule(), j.MaxRuns)
 		return c.request(Event{Type: EventPut, Job: &j})
 	case 19:
 		ev := Event{Type: EventPause, Reason: "test"}
@@ -205,12 +206,12 @@ func (c *cluster) administer(typ, a, b int) error {
 // someJob derives a job definition from two random bytes.
 func someJob(a, b int, now clock.Micros) *jobdef.Job {
 	j := &jobdef.Job{
-		ID: "job", Schedule: someSchedule(a, now), Overlap: jobdef.Overlap(b % 4), Recover: jobdef.Recover(b / 4 % 3),
-		Misfire: jobdef.Misfire{Mode: jobdef.MisfireMode(b / 8 % 3)}, Claim: jobdef.Claim(a / 8 % 3),
+		ID: "job", Schedule: jobtype.Schedule(someSchedule(a, now)), Overlap: jobtype.Overlap(b % 4), Recover: jobtype.Recover(b / 4 % 3),
+		Misfire: jobtype.Misfire{Mode: jobtype.MisfireMode(b / 8 % 3)}, Claim: jobtype.Claim(a / 8 % 3),
 		Keep: 3,
 	}
 	if b&32 != 0 {
-		j.Retry = jobdef.Retry{Max: 1 + a%3, Delay: time.Duration(1+b%20) * time.Second}
+		j.Retry = jobtype.Retry{Max: 1 + a%3, Delay: time.Duration(1+b%20) * time.Second}
 	}
 	if b&64 != 0 {
 		j.Misfire.After, j.Misfire.Limit = time.Duration(1+a%90)*time.Second, 1+a%5
@@ -251,9 +252,9 @@ func someSchedule(n int, now clock.Micros) schedule.Schedule {
 func edit(j *jobdef.Job, a, b int, now clock.Micros) {
 	switch b % 8 {
 	case 0, 1:
-		j.Schedule = someSchedule(a, now)
+		j.Schedule = jobtype.Schedule(someSchedule(a, now))
 	case 2:
-		j.Overlap = jobdef.Overlap(a % 4)
+		j.Overlap = jobtype.Overlap(a % 4)
 	case 3:
 		j.MaxRuns = a % 20
 	case 4:
@@ -261,7 +262,7 @@ func edit(j *jobdef.Job, a, b int, now clock.Micros) {
 	case 5:
 		j.NotAfter, j.NotBefore = time.Time{}, now.Time().Add(time.Duration(a-100)*time.Second)
 	case 6:
-		j.Misfire.Mode, j.Recover = jobdef.MisfireMode(a%3), jobdef.Recover(a/3%3)
+		j.Misfire.Mode, j.Recover = jobtype.MisfireMode(a%3), jobtype.Recover(a/3%3)
 	default:
 		j.Retry.Max, j.Priority = a%4, b%100
 	}

@@ -4,11 +4,12 @@ import (
 	"cmp"
 
 	"github.com/belfry-io/belfry/core/internal/simswitch"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/core/jobtype"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
-const maxTakeovers = jobsyntax.MaxTakeovers
+const maxTakeovers = jobfield.MaxTakeovers
 
 // SuspectTakeovers is the number of takeovers from which a run is a suspect.
 const SuspectTakeovers = 3
@@ -33,7 +34,7 @@ func (s *stepper) takeOver() {
 		out := s.env.Outputs[r.Token]
 		s.effects.Recovered = append(s.effects.Recovered, r.Token)
 		renewed := min(r.Due-s.env.TTL, s.env.Now) // the last time that the handler is known to have run
-		s.recover(i, why, &RunResult{At: renewed, Output: cliptext.Valid(out.Text), Wrote: out.Wrote})
+		s.recover(i, why, &RunResult{At: renewed, Output: textutil.Valid(out.Text), Wrote: out.Wrote})
 	}
 }
 
@@ -96,18 +97,18 @@ func (s *stepper) returnRun(claim string) {
 func (s *stepper) recover(i int, why string, known *RunResult) {
 	r := &s.state.Runs[i]
 	ranUntil := max(known.At, r.At)
-	o := EndedRun{Kind: Lost, End: s.env.Now, Reason: why, Err: known.Err, Output: known.Output, Wrote: known.Wrote}
+	o := EndedRun{Kind: jobtype.Lost, End: s.env.Now, Reason: why, Err: known.Err, Output: known.Output, Wrote: known.Wrote}
 	withinTakeoverLimit := !r.LastChance() || known.Uncounted
 	switch {
 	case r.Cancel != "":
-		o.Kind = Cancelled
+		o.Kind = jobtype.Cancelled
 		o.Reason = r.Cancel
 		ranUntil = s.env.Now
 	case s.spec.MissesDeadline(s.env.Now):
 		o.Reason = why + ", and " + reasonNoTimeLeft
 	case s.spec.Reruns() && s.state.lastAttempt(r) == "" && withinTakeoverLimit:
 		s.noHandlerRan(ranUntil, s.env.Now)
-		s.scheduleRetry(i, PastAttempt{Kind: Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
+		s.scheduleRetry(i, PastAttempt{Kind: jobtype.Lost, End: s.env.Now, Error: why, Output: known.Output}, s.env.Now, known)
 		return
 	case s.spec.Reruns() && r.LastChance():
 		o.Reason = "its pods died too often, so it probably crashes them"

@@ -3,8 +3,8 @@ package step
 import (
 	"slices"
 
-	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // end removes the run at index i and records ended as its outcome. It sets ended.Run, ended.Work and
@@ -115,7 +115,7 @@ func (s *stepper) hasRoom() bool {
 	if s.atCapacity() {
 		return false
 	}
-	return s.spec.Overlap == jobdef.OverlapAllow || s.activeRuns() == 0
+	return s.spec.Overlap == jobtype.OverlapAllow || s.activeRuns() == 0
 }
 
 // atCapacity reports whether a new trigger must wait, whatever the overlap policy.
@@ -136,7 +136,7 @@ func (s *stepper) waitsForOthers(run *Run) bool {
 	switch {
 	case s.spec.EveryPod != "":
 		return s.waitsForPods(run)
-	case s.spec.Overlap == jobdef.OverlapAllow:
+	case s.spec.Overlap == jobtype.OverlapAllow:
 		return false
 	case s.claimedRuns() > 0:
 		return true

@@ -13,6 +13,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // scriptDay is the date of script times that have no date. It is Monday, 2026-01-05.
@@ -141,12 +142,12 @@ func (sc *script) job(cmd string, a *args) (*jobdef.Job, error) {
 	if len(words) > 0 {
 		s, err := schedule.Parse(strings.Join(words, " "))
 		a.note("schedule", err)
-		j.Schedule = s
+		j.Schedule = jobtype.Schedule(s)
 	}
 	if text := a.text("off", ""); text != "" {
 		off, err := schedule.ParseExcludedDates(strings.Split(text, ", "))
 		a.note("off", err)
-		j.Schedule, j.DaysOff = j.Schedule.Excluding(off), []string{"calendar"}
+		j.Schedule, j.DaysOff = jobtype.Schedule(j.FireSchedule().Excluding(off)), []string{"calendar"}
 	}
 	a.note("job", j.Validate())
 	return &j, a.err

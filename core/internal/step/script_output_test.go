@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/lane"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // decisions prints the decisions of a step, one per line.
@@ -164,7 +165,7 @@ func (sc *script) counts() {
 		}
 	}
 	add(uint64(len(sc.st.Runs)), "live")
-	for k := Succeeded; k <= SkippedOverlap; k++ {
+	for k := jobtype.Succeeded; k <= jobtype.SkippedOverlap; k++ {
 		add(*sc.st.Counts.of(k), k.String())
 	}
 	if len(parts) == 0 {
@@ -180,7 +181,7 @@ func (st *State) waiting(fire clock.Micros) bool {
 
 func causeText(r *Run) string {
 	text := ""
-	if r.Cause != CauseSchedule {
+	if r.Cause != jobtype.CauseSchedule {
 		text = " " + r.Cause.String()
 	}
 	if r.Nominal != 0 {

@@ -7,8 +7,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/validate"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // A skip request is stored as a time range. When the cursor reaches the range, all fire times in
@@ -17,12 +18,6 @@ import (
 // The record also keeps the ranges themselves. When an edit changes the job's fire times, the
 // skipped outcomes that are still in the future are removed. The ranges are then applied to the new
 // fire times.
-
-// SkipReasonPrefix is the prefix of the outcome reason for fire times that were skipped on request.
-const SkipReasonPrefix = "skipped on request"
-
-// MaxSkips is the maximum number of skip ranges per job. Further requests extend the latest range.
-const MaxSkips = 32
 
 // maxAhead is an upper bound on how long before a fire time any pod claims it, including clock
 // skew.
@@ -85,7 +80,7 @@ func (state *State) activeSkips(now clock.Micros) skips {
 // skippedAfter reports whether the outcome was recorded in advance and skips a fire time after t.
 func (o *RecentOutcome) skippedAfter(t clock.Micros) bool {
 	through := max(o.Fire, o.Through)
-	inAdvance := o.Kind == SkippedMisfire && o.Attempt == 0 && through >= o.End
+	inAdvance := o.Kind == jobtype.SkippedMisfire && o.Attempt == 0 && through >= o.End
 	return inAdvance && through > t
 }
 
@@ -101,7 +96,7 @@ func (s *stepper) skip(event *Event) bool {
 	}
 
 	queued := s.skipQueued(event)
-	overlapsRun := s.spec.Overlap == jobdef.OverlapAllow || s.spec.Overlap == jobdef.OverlapQueue
+	overlapsRun := s.spec.Overlap == jobtype.OverlapAllow || s.spec.Overlap == jobtype.OverlapQueue
 	if queued > 0 && event.Until == 0 && overlapsRun {
 		s.runEnded(s.env.Now) // the next due fire time can take the skipped run's position in the queue
 		return true
@@ -140,7 +135,7 @@ func (s *stepper) skip(event *Event) bool {
 // be repeated.
 func (s *stepper) addSkipRange(event *Event, span skipRange) bool {
 	active := s.state.activeSkips(s.env.Now)
-	if n := len(active.Ranges); n >= MaxSkips { // extend the latest range instead of adding one
+	if n := len(active.Ranges); n >= jobtype.MaxSkips { // extend the latest range instead of adding one
 		span.From = min(span.From, active.Ranges[n-1].From)
 		span.Through = max(span.Through, active.Ranges[n-1].Through)
 		active.Ranges = active.Ranges[:n-1]
@@ -155,7 +150,7 @@ func (s *stepper) addSkipRange(event *Event, span skipRange) bool {
 			Remedy:  "pause the job instead",
 		}
 	}
-	span.Reason = cliptext.Head(span.Reason, validate.MaxName)
+	span.Reason = textutil.Head(span.Reason, validate.MaxName)
 	active.Ranges = append(active.Ranges, span)
 	s.state.Skips = &active
 	return true
@@ -172,7 +167,7 @@ func (s *stepper) skipQueued(event *Event) int {
 			i++
 			continue
 		}
-		s.end(i, EndedRun{Kind: SkippedMisfire, End: s.env.Now, Reason: SkipReasonPrefix + reasonSuffix(event.Reason)})
+		s.end(i, EndedRun{Kind: jobtype.SkippedMisfire, End: s.env.Now, Reason: jobtype.SkipReasonPrefix + reasonSuffix(event.Reason)})
 		s.refundRun()
 		n++
 		if event.Until == 0 {
@@ -190,9 +185,9 @@ func (s *stepper) rangeToSkip(event *Event, queued int) skipRange {
 		return skipRange{From: min(cmp.Or(s.state.Cursor, s.env.Now), s.env.Now), Through: event.Until, Reason: event.Reason}
 	}
 	last, due := s.spec.CountDue(s.state.Cursor, s.env.Now, s.budget)
-	eachGetsItsOwnRun := s.activeRuns() == 0 && s.spec.Misfire.Mode == jobdef.MisfireAll
+	eachGetsItsOwnRun := s.activeRuns() == 0 && s.spec.Misfire.Mode == jobtype.MisfireAll
 	tooManyToCount := due >= s.budget && s.spec.Resolved.Stride() == 0
-	allAreOverlaps := s.activeRuns() > 0 && s.spec.Overlap == jobdef.OverlapSkip // they would not run anyway
+	allAreOverlaps := s.activeRuns() > 0 && s.spec.Overlap == jobtype.OverlapSkip // they would not run anyway
 	switch {
 	case queued > 0: // a queued run was next, so only overdue fire times are left to skip
 	case due == 0 || eachGetsItsOwnRun:
@@ -210,14 +205,14 @@ func (s *stepper) applyRange(active *skips, span skipRange) bool {
 		active.Before = s.state.Last
 		active.First = s.state.Cursor
 	}
-	reason := SkipReasonPrefix + reasonSuffix(span.Reason)
+	reason := jobtype.SkipReasonPrefix + reasonSuffix(span.Reason)
 	done := true
 	if s.spec.AfterCompletion() {
 		s.skipCompletionFire(span, reason)
 	} else {
 		plain := *s.spec
 		plain.Jitter = 0 // ranges apply to fire times before jitter
-		done = s.skipBy(&plain, span.Through, SkippedMisfire, reason)
+		done = s.skipBy(&plain, span.Through, jobtype.SkippedMisfire, reason)
 	}
 	active.Last = s.state.Last
 	return done

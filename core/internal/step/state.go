@@ -10,6 +10,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // Mode specifies whether a job is enabled, paused or deleted.
@@ -97,22 +98,22 @@ const (
 // A Run is a trigger that has no outcome yet. A run without a claim is waiting for its retry time,
 // for another run to end, or for a pod to claim it.
 type Run struct {
-	Fire      clock.Micros `json:"f"`
-	Nominal   clock.Micros `json:"n,omitempty"`
-	Attempt   int          `json:"a"`
-	Takeovers int          `json:"k,omitempty"` // number of takeovers from dead pods
-	Cause     Cause        `json:"c,omitempty"` // stored as a number
-	Claim     string       `json:"id,omitempty"`
-	Token     uint64       `json:"t,omitempty"`
-	At        clock.Micros `json:"at,omitempty"` // when the run was claimed
-	Due       clock.Micros `json:"d"`            // earliest start of a waiting run, or expiry of the claim
-	Cancel    string       `json:"x,omitempty"`  // reason for a requested cancellation; "" if none
+	Fire      clock.Micros  `json:"f"`
+	Nominal   clock.Micros  `json:"n,omitempty"`
+	Attempt   int           `json:"a"`
+	Takeovers int           `json:"k,omitempty"` // number of takeovers from dead pods
+	Cause     jobtype.Cause `json:"c,omitempty"` // stored as a number
+	Claim     string        `json:"id,omitempty"`
+	Token     uint64        `json:"t,omitempty"`
+	At        clock.Micros  `json:"at,omitempty"` // when the run was claimed
+	Due       clock.Micros  `json:"d"`            // earliest start of a waiting run, or expiry of the claim
+	Cancel    string        `json:"x,omitempty"`  // reason for a requested cancellation; "" if none
 
-	Uncounted    int           // attempts that used neither a retry nor a takeover; stored in the extension
-	Retired      *retirement   // nil unless the run belongs to a replaced definition; stored in the extension
-	Origin       *origin       // upstream run that triggered this run; stored by appendOrigins
-	PastAttempts []PastAttempt // most recent earlier attempts; stored by appendPastAttempts
-	Params       jobdef.Values // set for a manual run of a job with parameters; stored by encodeParams
+	Uncounted    int                 // attempts that used neither a retry nor a takeover; stored in the extension
+	Retired      *retirement         // nil unless the run belongs to a replaced definition; stored in the extension
+	Origin       *origin             // upstream run that triggered this run; stored by appendOrigins
+	PastAttempts []PastAttempt       // most recent earlier attempts; stored by appendPastAttempts
+	Params       jobtype.ParamValues // set for a manual run of a job with parameters; stored by encodeParams
 }
 
 // Owner returns the session that holds the run, or "" if the run is waiting. A claim ID has the
@@ -139,7 +140,9 @@ func OriginalClaimID(claim string) string {
 
 // Manual reports whether the run was triggered by a request, a backfill or an upstream job, and not
 // by the schedule.
-func (r *Run) Manual() bool { return r.Cause == CauseManual || r.Cause == CauseBackfill }
+func (r *Run) Manual() bool {
+	return r.Cause == jobtype.CauseManual || r.Cause == jobtype.CauseBackfill
+}
 
 // customized reports whether the run has other parameter values than the defaults, and so does other
 // work than a scheduled run.
@@ -197,9 +200,9 @@ type RecentOutcome struct {
 	Count      int // number of fire times; 1 except for a skipped range
 	Attempt    int
 	Session    string // set only for every_pod jobs and jobs that fire at most once a minute
-	Kind       OutcomeKind
-	HasDetails bool // whether the history has more details
-	Work       Work // always RegularWork for a task; stored by appendWorks
+	Kind       jobtype.OutcomeKind
+	HasDetails bool         // whether the history has more details
+	Work       jobtype.Work // always RegularWork for a task; stored by appendWorks
 }
 
 // Duration returns how long the run took, or the maximum duration if the run never started.
@@ -220,21 +223,21 @@ func (c *Counts) Outcomes() uint64 {
 	return c.Succeeded + c.Failed + c.TimedOut + c.Cancelled + c.Lost + c.SkippedMisfire + c.SkippedOverlap
 }
 
-func (c *Counts) of(kind OutcomeKind) *uint64 {
+func (c *Counts) of(kind jobtype.OutcomeKind) *uint64 {
 	switch kind {
-	case Succeeded:
+	case jobtype.Succeeded:
 		return &c.Succeeded
-	case Failed:
+	case jobtype.Failed:
 		return &c.Failed
-	case TimedOut:
+	case jobtype.TimedOut:
 		return &c.TimedOut
-	case Cancelled:
+	case jobtype.Cancelled:
 		return &c.Cancelled
-	case Lost:
+	case jobtype.Lost:
 		return &c.Lost
-	case SkippedMisfire:
+	case jobtype.SkippedMisfire:
 		return &c.SkippedMisfire
-	case SkippedOverlap:
+	case jobtype.SkippedOverlap:
 		return &c.SkippedOverlap
 	}
 	panic("core: unknown outcome kind: " + kind.String())
@@ -272,20 +275,20 @@ func (state *State) claimIndex(id string) int {
 // none.
 func (state *State) PresumedLost(run *Run) int {
 	return slices.IndexFunc(state.Recent, func(o RecentOutcome) bool {
-		return o.Kind == Lost && o.Fire == run.Fire && o.Attempt == run.Attempt
+		return o.Kind == jobtype.Lost && o.Fire == run.Fire && o.Attempt == run.Attempt
 	})
 }
 
-// A PastAttempt is the form in which the state stores an [Attempt].
+// A PastAttempt is the form in which the state stores an [jobtype.Attempt].
 type PastAttempt struct {
-	Attempt int          `json:"a"`
-	Kind    OutcomeKind  `json:"k"` // stored as a number
-	Session string       `json:"s,omitempty"`
-	Start   clock.Micros `json:"b,omitempty"` // 0 if unknown
-	End     clock.Micros `json:"e,omitempty"`
-	Next    clock.Micros `json:"d,omitempty"` // earliest start of the next attempt
-	Error   string       `json:"x,omitempty"`
-	Output  string       `json:"o,omitempty"`
+	Attempt int                 `json:"a"`
+	Kind    jobtype.OutcomeKind `json:"k"` // stored as a number
+	Session string              `json:"s,omitempty"`
+	Start   clock.Micros        `json:"b,omitempty"` // 0 if unknown
+	End     clock.Micros        `json:"e,omitempty"`
+	Next    clock.Micros        `json:"d,omitempty"` // earliest start of the next attempt
+	Error   string              `json:"x,omitempty"`
+	Output  string              `json:"o,omitempty"`
 }
 
 // Past attempts are rewritten with every change to the job's state, so their size is limited. Each
@@ -345,16 +348,16 @@ func (state *State) Check() error {
 
 // An outboxEntry describes an ended run that some downstream jobs have not accepted yet.
 type outboxEntry struct {
-	ID       clock.Micros `json:"id"`          // increases, even across re-creation of the job
-	Fire     clock.Micros `json:"f"`           // the run's fire time
-	Nominal  clock.Micros `json:"n,omitempty"` // the run's nominal time
-	Kind     OutcomeKind  `json:"k"`
-	Corrects OutcomeKind  `json:"w,omitempty"` // the outcome that Kind corrects; its downstream jobs were already triggered
-	Depth    int          `json:"d"`           // the run's origin.depth plus one
-	Entry    int          `json:"e,omitempty"` // the run's origin.entry
-	AllPods  bool         `json:"p,omitempty"` // the run completes a success of an every_pod job on all pods
-	Backfill bool         `json:"b,omitempty"` // see Run.FromBackfill
-	To       []string     `json:"-"`           // the remaining downstream jobs; stored in the extension
+	ID       clock.Micros        `json:"id"`          // increases, even across re-creation of the job
+	Fire     clock.Micros        `json:"f"`           // the run's fire time
+	Nominal  clock.Micros        `json:"n,omitempty"` // the run's nominal time
+	Kind     jobtype.OutcomeKind `json:"k"`
+	Corrects jobtype.OutcomeKind `json:"w,omitempty"` // the outcome that Kind corrects; its downstream jobs were already triggered
+	Depth    int                 `json:"d"`           // the run's origin.depth plus one
+	Entry    int                 `json:"e,omitempty"` // the run's origin.entry
+	AllPods  bool                `json:"p,omitempty"` // the run completes a success of an every_pod job on all pods
+	Backfill bool                `json:"b,omitempty"` // see Run.FromBackfill
+	To       []string            `json:"-"`           // the remaining downstream jobs; stored in the extension
 }
 
 // ChainState holds a job's outbox and its receipts from upstream jobs. It is immutable, so a step

@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/internal/base/epochid"
 	"github.com/belfry-io/belfry/internal/base/jobsource"
 )
@@ -107,7 +108,7 @@ func (s *stepper) catchUp() bool {
 		s.effects.Changed = true
 	}
 	if s.state.OverlapUntil != 0 {
-		if !s.skipTo(s.state.OverlapUntil, SkippedOverlap, "") {
+		if !s.skipTo(s.state.OverlapUntil, jobtype.SkippedOverlap, "") {
 			return false
 		}
 		s.state.OverlapUntil = 0

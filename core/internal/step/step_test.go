@@ -15,6 +15,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/epochid"
 )
@@ -240,7 +241,7 @@ func (sc *script) work(a *args) error {
 		}
 		events = nil
 		for claim := range sc.held[pod] {
-			events = append(events, Event{Type: EventFinished, Claim: claim, Kind: Succeeded, Started: sc.now, At: sc.now})
+			events = append(events, Event{Type: EventFinished, Claim: claim, Kind: jobtype.Succeeded, Started: sc.now, At: sc.now})
 		}
 		clear(sc.held[pod])
 		if len(events) == 0 && (sc.due == 0 || sc.due > sc.now) {
@@ -305,7 +306,7 @@ func (sc *script) event(cmd string, a *args) (evs []Event, pod string, err error
 		r := downstreamRun{ID: clock.Micros(a.number("id", 1)), Origin: origin{job: from, fire: a.instant("fire", sc.now)}, cycleExhausted: a.flag("cycle")}
 		r.nominal = a.instant("for", 0)
 		r.partial = a.flag("partial")
-		a.note("outcome", r.kind.UnmarshalText([]byte(a.text("outcome", Succeeded.String()))))
+		a.note("outcome", r.kind.UnmarshalText([]byte(a.text("outcome", jobtype.Succeeded.String()))))
 		ev.RequestID, ev.Type, ev.Delivery = "", EventDelivery, &Delivery{From: from, Sent: sc.now, Runs: []downstreamRun{r}}
 	case "ack":
 		ev.RequestID, ev.Type, ev.Ack = "", EventDeliveryAck, &DeliveryAck{Accepted: map[string]clock.Micros{}}
@@ -321,16 +322,16 @@ func (sc *script) event(cmd string, a *args) (evs []Event, pod string, err error
 // ofRun builds the event for a command with which a pod reports on one of its runs. It returns
 // false for any other command.
 func (sc *script) ofRun(cmd string, a *args) (Event, bool) {
-	typ, kind := EventFinished, OutcomeKind(0)
+	typ, kind := EventFinished, jobtype.OutcomeKind(0)
 	switch cmd {
 	case "finish":
-		kind = Succeeded
+		kind = jobtype.Succeeded
 	case "fail":
-		kind = Failed
+		kind = jobtype.Failed
 	case "timeout":
-		kind = TimedOut
+		kind = jobtype.TimedOut
 	case "cancelled":
-		kind = Cancelled
+		kind = jobtype.Cancelled
 	case "renew":
 		typ = EventClaimRenewed
 	case "release":

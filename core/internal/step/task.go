@@ -5,6 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -23,7 +24,7 @@ func (state *State) EndedInFailure() bool {
 	if len(state.Recent) == 0 {
 		return state.Failure != nil
 	}
-	return state.Recent[len(state.Recent)-1].Kind.FailsTask()
+	return FailsTask(state.Recent[len(state.Recent)-1].Kind)
 }
 
 // AwaitsRun reports whether a task has yet to get the run for its start time.
@@ -33,7 +34,7 @@ func (state *State) AwaitsRun(spec *jobdef.Spec) bool {
 }
 
 // FailsTask reports whether a task that ends with this outcome counts as failed.
-func (k OutcomeKind) FailsTask() bool { return k.IsFailure() || k == SkippedMisfire }
+func FailsTask(k jobtype.OutcomeKind) bool { return k.IsFailure() || k == jobtype.SkippedMisfire }
 
 // checkTaskRequest rejects a request that would make an enqueued task run twice or never.
 func (s *stepper) checkTaskRequest(event *Event) error {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // A task's results can be many times its size, so a backlog that fits in a store could exhaust the
@@ -38,7 +38,7 @@ func terseHistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session str
 	outcomes = slices.Clone(outcomes)
 	for i := range outcomes {
 		o := &outcomes[i]
-		o.Error = cliptext.Head(o.Error, maxBriefText)
+		o.Error = textutil.Head(o.Error, maxBriefText)
 		o.Output = ""
 		o.Run.PastAttempts = nil
 	}
@@ -49,6 +49,6 @@ func terseHistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session str
 
 	// An incident also enters the task's history, where a later entry in the same slot replaces it.
 	// That entry matches no outcome, so readers show the summary in the state.
-	blank := Outcome{Kind: outcomes[0].Kind}
+	blank := StoredOutcome{Kind: outcomes[0].Kind}
 	return append(entries, storetype.Entry{Slot: entries[0].Slot, Time: entries[0].Time, Data: EncodeBrief(&blank)})
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/simswitch"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // A Transit is the part of a job's state that belongs to a migration or a restore (R33). It is
@@ -101,7 +102,7 @@ func (s *stepper) skipPassed(t clock.Micros, reason string) bool {
 	}
 	for i := 0; i < len(s.state.Runs); {
 		if r := &s.state.Runs[i]; r.Claim == "" && r.Due <= t && r.startsAtMostOnce(s.spec) {
-			s.end(i, EndedRun{Kind: SkippedMisfire, End: s.env.Now, Reason: reason})
+			s.end(i, EndedRun{Kind: jobtype.SkippedMisfire, End: s.env.Now, Reason: reason})
 		} else {
 			i++
 		}

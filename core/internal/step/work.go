@@ -2,30 +2,19 @@ package step
 
 import (
 	"github.com/belfry-io/belfry/core/internal/clock"
-	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
-)
-
-// A Work specifies whether a run does the job's regular work. Only such runs affect the job's streak and
-// its last success (R60).
-type Work uint8
-
-// These are the kinds of work. They are stored as numbers.
-const (
-	RegularWork Work = iota
-	CustomWork       // the run has other parameter values than the defaults
-	PastWork         // the run backfills a time before that of the latest regular work
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 // WorkOf classifies a run that has no outcome yet.
-func (state *State) WorkOf(spec *jobdef.Spec, run *Run) Work {
+func (state *State) WorkOf(spec *jobdef.Spec, run *Run) jobtype.Work {
 	switch {
 	case run.customized(spec) && !state.runsOnlyManually(spec):
-		return CustomWork
+		return jobtype.CustomWork
 	case run.FromBackfill() && !spec.IsTask() && state.isSuperseded(spec, run):
-		return PastWork
+		return jobtype.PastWork
 	}
-	return RegularWork
+	return jobtype.RegularWork
 }
 
 // runsOnlyManually reports whether neither a schedule nor an upstream job starts the job with its
@@ -48,7 +37,7 @@ func (r *Run) workTime() clock.Micros {
 }
 
 // requested reports whether a user has started the run for the present time.
-func (r *Run) requested() bool { return r.Cause == CauseManual && r.Origin == nil }
+func (r *Run) requested() bool { return r.Cause == jobtype.CauseManual && r.Origin == nil }
 
 // isSuperseded reports whether the job had work for a later time when a backfilled run was created.
 func (state *State) isSuperseded(spec *jobdef.Spec, run *Run) bool {
@@ -72,7 +61,7 @@ func (state *State) failedFor(streak Streak) clock.Micros {
 func (s *stepper) trackWorkTime(ended *EndedRun, wasFailing bool) {
 	run := &ended.Run
 	switch failed := ended.Kind.IsFailure(); {
-	case ended.Work != RegularWork, !failed && ended.Kind != Succeeded:
+	case ended.Work != jobtype.RegularWork, !failed && ended.Kind != jobtype.Succeeded:
 	case failed && s.spec.IsTask():
 	case failed && !wasFailing:
 		s.state.WorkTime = run.workTime()
@@ -82,16 +71,4 @@ func (s *stepper) trackWorkTime(ended *EndedRun, wasFailing bool) {
 	case s.state.WorkTime != 0 && s.state.FailureStreak(s.spec).Count == 0:
 		s.state.WorkTime = 0
 	}
-}
-
-//nolint:gochecknoglobals // constant table
-var workNames = []string{"regular", "custom", "past"}
-
-// String returns the name of the kind of work.
-func (w Work) String() string { return format.EnumString("work", workNames, uint8(w)) }
-
-// ParseWork is the inverse of String.
-func ParseWork(name []byte) (Work, error) {
-	v, err := format.EnumValue("work", workNames, name)
-	return Work(v), err
 }

@@ -10,11 +10,12 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/schedule"
+	"github.com/belfry-io/belfry/core/jobtype"
 )
 
 func invoicesJob(s schedule.Schedule) jobdef.Job {
 	return jobdef.Job{
-		ID: "invoices", Schedule: s, Params: []jobdef.Param{{Name: "customer", Default: "all"}},
+		ID: "invoices", Schedule: jobtype.Schedule(s), Params: []jobtype.Param{{Name: "customer", Default: "all"}},
 		Labels: map[string]string{jobdef.LabelSuccessWithin: "25h"},
 	}
 }
@@ -22,7 +23,7 @@ func invoicesJob(s schedule.Schedule) jobdef.Job {
 func oneCustomer() Event { return runFor("C-7") }
 
 func runFor(customer string) Event {
-	return Event{Type: EventRunNow, Params: jobdef.ValuesOf(map[string]string{"customer": customer})}
+	return Event{Type: EventRunNow, Params: jobtype.ParamValuesOf(map[string]string{"customer": customer})}
 }
 
 func backfillOf(night clock.Micros) Event {
@@ -30,20 +31,20 @@ func backfillOf(night clock.Micros) Event {
 }
 
 // runAll applies events, and ends all runs that they cause with kind. It returns the time of that end.
-func (f *fleetRecord) runAll(kind OutcomeKind, events ...Event) (end clock.Micros) {
+func (f *fleetRecord) runAll(kind jobtype.OutcomeKind, events ...Event) (end clock.Micros) {
 	f.t.Helper()
 	if f.step(events...); len(f.st.Runs) == 0 {
 		f.t.Fatalf("no run has started: %s", EncodeState(&f.st))
 	}
 	for len(f.st.Runs) > 0 {
 		end = f.env.Now
-		f.finishAll(func(*Run) OutcomeKind { return kind })
+		f.finishAll(func(*Run) jobtype.OutcomeKind { return kind })
 	}
 	return end
 }
 
 // runNight runs the next fire time, and returns it.
-func (f *fleetRecord) runNight(kind OutcomeKind) (night, end clock.Micros) {
+func (f *fleetRecord) runNight(kind jobtype.OutcomeKind) (night, end clock.Micros) {
 	f.t.Helper()
 	night = f.st.Cursor
 	f.env.Now = night
@@ -67,8 +68,8 @@ type modelRequest struct {
 	night    clock.Micros
 }
 
-func (m *workModel) regular(kind OutcomeKind, due, end clock.Micros) {
-	if kind == Succeeded {
+func (m *workModel) regular(kind jobtype.OutcomeKind, due, end clock.Micros) {
+	if kind == jobtype.Succeeded {
 		m.failures, m.lastSuccess = 0, end
 		m.latest = max(m.latest, due)
 		return
@@ -77,16 +78,16 @@ func (m *workModel) regular(kind OutcomeKind, due, end clock.Micros) {
 	m.undone = due
 }
 
-func (m *workModel) irregular(kind OutcomeKind, request modelRequest) {
+func (m *workModel) irregular(kind jobtype.OutcomeKind, request modelRequest) {
 	m.failedRequests = slices.DeleteFunc(m.failedRequests, func(r modelRequest) bool { return r == request })
-	if kind == Failed {
+	if kind == jobtype.Failed {
 		m.failedRequests = append(m.failedRequests, request)
 	}
 }
 
 // act performs a random run on the record and in the model.
 func (m *workModel) act(f *fleetRecord, random *rand.Rand) string {
-	kind := []OutcomeKind{Succeeded, Failed}[random.IntN(2)]
+	kind := []jobtype.OutcomeKind{jobtype.Succeeded, jobtype.Failed}[random.IntN(2)]
 	f.env.Now += clock.Minute
 	now := f.env.Now
 	switch choice := random.IntN(4); {
@@ -103,7 +104,7 @@ func (m *workModel) act(f *fleetRecord, random *rand.Rand) string {
 		return fmt.Sprint("a run for ", customer, " ", kind)
 	case choice == 2:
 		end := f.runAll(kind, Event{Type: EventRunNow})
-		if kind == Failed && m.failures > 0 {
+		if kind == jobtype.Failed && m.failures > 0 {
 			now = m.undone // a failed repair leaves the same work undone
 		}
 		m.regular(kind, now, end)
@@ -116,7 +117,7 @@ func (m *workModel) act(f *fleetRecord, random *rand.Rand) string {
 	if regular {
 		m.regular(kind, night, end)
 	}
-	if !regular || kind == Succeeded {
+	if !regular || kind == jobtype.Succeeded {
 		m.irregular(kind, modelRequest{night: night})
 	}
 	return fmt.Sprint("a backfill of ", night.Time(), " ", kind)
@@ -168,7 +169,7 @@ func TestSuccessCountsOnlyForItsOwnWork(t *testing.T) {
 func TestFailedRequestsBeyondTheLimitNeedADismissal(t *testing.T) {
 	for _, count := range []int{maxFailedRequests, maxFailedRequests + 1, 10 * maxFailedRequests} {
 		f := newFleetRecord(t, invoicesJob(schedule.Every(24*time.Hour)), 1)
-		for _, kind := range []OutcomeKind{Failed, Succeeded} {
+		for _, kind := range []jobtype.OutcomeKind{jobtype.Failed, jobtype.Succeeded} {
 			for i := range count {
 				f.runAll(kind, runFor(fmt.Sprint("C-", i)))
 			}
@@ -192,12 +193,12 @@ func TestLostCustomRunIsWithdrawnOnlyForItsOwnPod(t *testing.T) {
 	f := newFleetRecord(t, job, 2)
 	f.step(oneCustomer())
 	lost := slices.Clone(f.st.Runs)
-	f.finishAll(func(*Run) OutcomeKind { return Lost })
+	f.finishAll(func(*Run) jobtype.OutcomeKind { return jobtype.Lost })
 	for i := range lost {
 		if f.st.CurrentIrregularFailure() == nil {
 			t.Fatalf("the failure has ended after %d of %d late successes", i, len(lost))
 		}
-		f.step(Event{Type: EventFinished, Run: &lost[i], Claim: lost[i].Claim, Kind: Succeeded, At: f.env.Now})
+		f.step(Event{Type: EventFinished, Run: &lost[i], Claim: lost[i].Claim, Kind: jobtype.Succeeded, At: f.env.Now})
 	}
 	if failure := f.st.IrregularFailure; failure != nil {
 		t.Errorf("the state still has %+v", failure)
@@ -206,10 +207,10 @@ func TestLostCustomRunIsWithdrawnOnlyForItsOwnPod(t *testing.T) {
 
 func TestHistoryKeepsTheWorkOfEachRun(t *testing.T) {
 	f := newFleetRecord(t, invoicesJob(schedule.Every(24*time.Hour)), 1)
-	night, _ := f.runNight(Succeeded)
-	f.runAll(Succeeded, oneCustomer())
-	f.runAll(Succeeded, backfillOf(night-clock.Day))
-	for i, want := range []Work{RegularWork, CustomWork, PastWork} {
+	night, _ := f.runNight(jobtype.Succeeded)
+	f.runAll(jobtype.Succeeded, oneCustomer())
+	f.runAll(jobtype.Succeeded, backfillOf(night-clock.Day))
+	for i, want := range []jobtype.Work{jobtype.RegularWork, jobtype.CustomWork, jobtype.PastWork} {
 		if got := f.st.Recent[i].Work; got != want {
 			t.Errorf("outcome %d is stored as %v work, want %v", i, got, want)
 		}
@@ -218,12 +219,12 @@ func TestHistoryKeepsTheWorkOfEachRun(t *testing.T) {
 
 func TestEveryRunOfAManualJobIsRegular(t *testing.T) {
 	f := newFleetRecord(t, invoicesJob(schedule.Manual()), 1)
-	f.runAll(Failed, Event{Type: EventRunNow})
-	end := f.runAll(Succeeded, oneCustomer())
+	f.runAll(jobtype.Failed, Event{Type: EventRunNow})
+	end := f.runAll(jobtype.Succeeded, oneCustomer())
 	f.wantStreak(Streak{})
 	f.wantLastSuccess(end.Time())
 
-	f.runAll(Failed, oneCustomer())
+	f.runAll(jobtype.Failed, oneCustomer())
 	if streak := f.st.FailureStreak(f.spec); streak.Count != 1 || f.st.IrregularFailure != nil {
 		t.Errorf("the state is %s", EncodeState(&f.st))
 	}
@@ -233,54 +234,54 @@ func TestDownstreamJobRecoversByARunForTheSameTime(t *testing.T) {
 	f := newFleetRecord(t, invoicesJob(schedule.Manual()), 1)
 	tonight := f.env.Now
 	after := func(night clock.Micros, backfill bool) Event {
-		run := downstreamRun{ID: f.env.Now, nominal: night, kind: Succeeded, Origin: origin{job: "extract", fire: f.env.Now, backfill: backfill}}
+		run := downstreamRun{ID: f.env.Now, nominal: night, kind: jobtype.Succeeded, Origin: origin{job: "extract", fire: f.env.Now, backfill: backfill}}
 		return Event{Type: EventDelivery, Delivery: &Delivery{From: "extract", Sent: f.env.Now, Runs: []downstreamRun{run}}}
 	}
-	f.runAll(Failed, after(tonight, false))
+	f.runAll(jobtype.Failed, after(tonight, false))
 	failed := f.st.FailureStreak(f.spec)
 
-	f.runAll(Succeeded, oneCustomer())
-	f.runAll(Succeeded, after(tonight-7*clock.Day, true))
+	f.runAll(jobtype.Succeeded, oneCustomer())
+	f.runAll(jobtype.Succeeded, after(tonight-7*clock.Day, true))
 	f.wantStreak(failed)
 	f.wantLastSuccess(time.Time{})
 	if fire := f.st.LastSuccessFire(f.spec); fire != 0 {
 		t.Errorf("the handler would continue from %v", fire.Time())
 	}
 
-	end := f.runAll(Succeeded, after(tonight, true))
+	end := f.runAll(jobtype.Succeeded, after(tonight, true))
 	f.wantStreak(Streak{})
 	f.wantLastSuccess(end.Time())
 }
 
 func TestSuccessOfAnEarlierRunLeavesALaterFailure(t *testing.T) {
 	for _, keep := range []int{-1, 20} {
-		f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: schedule.Every(time.Hour), Overlap: jobdef.OverlapAllow, Keep: keep}, 1)
+		f := newFleetRecord(t, jobdef.Job{ID: "job", Schedule: jobtype.Schedule(schedule.Every(time.Hour)), Overlap: jobtype.OverlapAllow, Keep: keep}, 1)
 		for range 3 {
 			f.env.Now = f.st.Cursor
 			f.step()
 		}
 		runs := f.st.Runs
 		for _, i := range []int{0, 2, 1} {
-			kind := []OutcomeKind{Failed, Succeeded, Failed}[i]
+			kind := []jobtype.OutcomeKind{jobtype.Failed, jobtype.Succeeded, jobtype.Failed}[i]
 			f.step(Event{Type: EventFinished, Claim: runs[i].Claim, Kind: kind, At: f.env.Now})
 		}
 		f.wantStreak(Streak{Count: 1, Since: runs[2].Fire})
-		f.runNight(Succeeded)
+		f.runNight(jobtype.Succeeded)
 		f.wantStreak(Streak{})
 	}
 }
 
 func TestLostCustomRunIsWithdrawnWithoutEndingTheStreak(t *testing.T) {
 	f := newFleetRecord(t, invoicesJob(schedule.Every(24*time.Hour)), 1)
-	night, _ := f.runNight(Failed)
+	night, _ := f.runNight(jobtype.Failed)
 	f.step(oneCustomer())
 	lost := f.st.Runs[0]
-	f.finishAll(func(*Run) OutcomeKind { return Lost })
+	f.finishAll(func(*Run) jobtype.OutcomeKind { return jobtype.Lost })
 	if f.st.CurrentIrregularFailure() == nil {
 		t.Error("the lost run is not reported")
 	}
 
-	f.step(Event{Type: EventFinished, Run: &lost, Claim: lost.Claim, Kind: Succeeded, At: f.env.Now})
+	f.step(Event{Type: EventFinished, Run: &lost, Claim: lost.Claim, Kind: jobtype.Succeeded, At: f.env.Now})
 	f.wantStreak(Streak{Count: 1, Since: night})
 	if failure := f.st.IrregularFailure; failure != nil {
 		t.Errorf("the state still has %+v", failure)
@@ -293,11 +294,11 @@ func TestCustomRunThatFailsOnOnePodIsNoSuccessForAJoin(t *testing.T) {
 	f := newFleetRecord(t, job, 3)
 	f.step(oneCustomer())
 	first := f.st.Runs[0].Fire
-	f.finishAll(func(r *Run) OutcomeKind {
+	f.finishAll(func(r *Run) jobtype.OutcomeKind {
 		if r.Fire == first {
-			return Failed
+			return jobtype.Failed
 		}
-		return Succeeded
+		return jobtype.Succeeded
 	})
 	if outbox := f.st.Chain.Outbox; len(outbox) != 2 || outbox[0].AllPods || outbox[1].AllPods {
 		t.Errorf("the outbox is %+v", outbox)

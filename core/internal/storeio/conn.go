@@ -107,7 +107,7 @@ func Read[Q, R any](ctx context.Context, c *Conn, read func(context.Context, Q) 
 func (c *Conn) Get(ctx context.Context, q storetype.GetQuery) ([]storetype.Record, error) {
 	all := make([]storetype.Record, 0, len(q.Keys))
 	for keys := range slices.Chunk(q.Keys, BatchRecords) {
-		recs, err := Read(ctx, c, c.Client.Store.Get, storetype.GetQuery{Keys: keys, Spec: q.Spec})
+		recs, err := Read(ctx, c, c.Client.Store.Get, storetype.GetQuery{Keys: keys, Spec: q.Spec, Causal: q.Causal})
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/internal/base/readonly"
 )
 
 // StripeCount returns the store's number of stripes, or the number that a new store will get.
@@ -33,7 +32,7 @@ func (c *Client) StripeCount(ctx context.Context) (int, error) {
 // the metadata record, which fixes that number and the format. A read must not do so, because the store
 // may be meant for pods of the previous release.
 func (c *Client) Initialize(ctx context.Context) (stripes int, err error) {
-	if c.initialized.Load() || readonly.Is(ctx) {
+	if c.initialized.Load() || storetype.IsReadOnly(ctx) {
 		return c.StripeCount(ctx)
 	}
 	sent := c.Clock.Now()

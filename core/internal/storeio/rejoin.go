@@ -22,7 +22,7 @@ func (c *Client) NoteEpoch(name string) {
 	}
 }
 
-// SendEmpty applies an empty batch. It returns [ErrEpoch] only if the store has to be adopted, because
+// SendEmpty applies an empty batch. It returns [errs.ErrEpoch] only if the store has to be adopted, because
 // nothing in an empty batch depends on the data of an earlier epoch.
 func (c *Client) SendEmpty(ctx context.Context) (*Stamp, error) {
 	_, stamp, err := c.send(ctx, nil)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/storetype"
-	"github.com/belfry-io/belfry/internal/base/jobsyntax"
+	"github.com/belfry-io/belfry/internal/base/jobfield"
 )
 
 // Limits of user input. Lengths are in bytes.
@@ -20,7 +20,7 @@ const (
 	MaxName   = 100 // length of other names, such as a queue name
 	MaxReason = 500 // length of the reason for a pause, skip or cancellation
 
-	MaxLabel = jobsyntax.MaxLabelBytes
+	MaxLabel = jobfield.MaxLabelBytes
 
 	MaxDuration = 10 * 365 * 24 * time.Hour
 )
@@ -105,8 +105,8 @@ func (c *Errors) Labels(field string, labels map[string]string) {
 	if len(labels) == 0 {
 		return // sorting would allocate even for an empty map
 	}
-	if len(labels) > jobsyntax.MaxLabels {
-		c.Field(field, fmt.Sprintf("the map has %d entries", len(labels)), fmt.Sprintf("use at most %d", jobsyntax.MaxLabels))
+	if len(labels) > jobfield.MaxLabels {
+		c.Field(field, fmt.Sprintf("the map has %d entries", len(labels)), fmt.Sprintf("use at most %d", jobfield.MaxLabels))
 		return
 	}
 	for _, k := range slices.Sorted(maps.Keys(labels)) {
@@ -128,3 +128,6 @@ func StorableTime(field string, t time.Time) error {
 	}
 	return nil
 }
+
+// MaxListed is the number of errors that an operation on many items reports individually.
+const MaxListed = 100

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/belfry-io/belfry/internal/base/cliptext"
+	"github.com/belfry-io/belfry/internal/base/textutil"
 )
 
 // An Error describes invalid input and how to correct it.
@@ -131,4 +131,4 @@ func (r Reader) date(w *wall, zone *time.Location) {
 }
 
 // Clip shortens text for quoting in an error message.
-func Clip(text string) string { return cliptext.Excerpt(text, 40) }
+func Clip(text string) string { return textutil.Excerpt(text, 40) }

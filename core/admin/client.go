@@ -1,0 +1,52 @@
+// Package admin has the operations for those who run a belfry cluster: surveys, maintenance, tokens and
+// the audit log. The belfry command and package web are built on it, so only your own tools need it.
+//
+//	client := admin.New(s)
+//	err := client.Hold(ctx, admintype.Hold{Queue: "mail", Reason: "provider outage"})
+//
+// These are the main methods of a [Client]:
+//
+//   - [Client.Survey] and [Client.Groups] describe the cluster.
+//   - [Client.Hold] and [Client.Cordon] stop work.
+//   - [Client.CreateToken] and [WithAccess] limit what a caller may do.
+//   - [Client.Audit] lists the changes, and [Client.Rollback] undoes an edit.
+//
+// Package admintype declares the data that the engine shares with this package, and package transfer
+// backs up and migrates stores.
+package admin
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/belfry-io/belfry/core"
+	"github.com/belfry-io/belfry/core/internal/audit"
+	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/request"
+	"github.com/belfry-io/belfry/core/internal/storeio"
+)
+
+// A Client manages a cluster. It also has all methods of its Scheduler. It caches the tokens that it has
+// read, so keep one Client instead of creating one for each request.
+type Client struct {
+	*core.Scheduler
+
+	store    core.Store
+	clock    *clock.Clock
+	client   *storeio.Client
+	requests *request.Client
+	audit    *audit.Log
+	tokens   tokenCache
+	fewJobs  atomic.Bool // the last survey could read all jobs
+}
+
+// New returns a Client for the store of s, which need not be running.
+func New(s *core.Scheduler) *Client {
+	requests := s.Internals().Requests
+	records := requests.Records()
+	return &Client{Scheduler: s, store: s.Store(), clock: records.Clock, client: records, requests: requests, audit: requests.Audit()}
+}
+
+// Space reports how full the store is. It returns the zero Space if the store is not a
+// [core.SpaceReporter].
+func (c *Client) Space(ctx context.Context) (core.Space, error) { return c.requests.Space(ctx) }
