@@ -64,6 +64,7 @@ func RunWithOptions(t *testing.T, opts *core.Options, register func(*core.Schedu
 	if opts == nil {
 		opts = &core.Options{}
 	}
+	t.Context().Done() // creates the channel now, because the outer test could not close one that belongs to the bubble
 	bubble.Test(t, func(t *testing.T) {
 		store := newWatchedStore()
 		c := &Cluster{t: t, store: store, opts: *opts, register: register, control: make(chan struct{}, 1), cancelled: map[core.Trigger]bool{}}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"runtime/debug"
 
 	"github.com/belfry-io/belfry/core/internal/jobdef"
@@ -26,17 +25,18 @@ func (s *Scheduler) adaptHandler(handler Handler) runner.Handler {
 		if err != nil { // the job was edited after the request, or an upstream job has started the run
 			return failureOf(Permanent(fmt.Errorf("the run does not fit the job's current parameters, so its handler was not called: %w", err)))
 		}
-		if open := s.opts.OpenOutput; open != nil {
-			run := s.runOf(&claimed, params)
-			whole := &outputCopy{tail: claimed.Output, open: func() io.WriteCloser { return open(run) }}
-			defer whole.close()
-			claimed.Output = whole
+		run := s.runOf(&claimed, params)
+		if run.Payload, err = s.payloadFor(ctx, claimed.Spec); err != nil {
+			return failureOf(err)
 		}
-		return failureOf(handler(ctx, s.runOf(&claimed, params)))
+		if s.opts.OpenOutput != nil {
+			defer s.copyOutput(&run).close()
+		}
+		return failureOf(handler(ctx, run))
 	}
 }
 
-// runOf returns the Run that is passed to the handler.
+// runOf returns the Run that is passed to the handler, without its payload.
 func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params ParamValues) Run {
 	spec := claimed.Spec
 	r := claimed.Run
@@ -51,7 +51,6 @@ func (s *Scheduler) runOf(claimed *runner.ClaimedRun, params ParamValues) Run {
 		LastSuccess: claimed.LastSuccess.Time(),
 		Checkpoint:  claimed.Checkpoint.Payload(),
 		Handler:     spec.HandlerName(),
-		Payload:     spec.Payload,
 		Queue:       spec.QueueName(),
 		Labels:      spec.Labels,
 		Timeout:     spec.Timeout,

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -106,4 +107,47 @@ func TestRetryJitterMustBeANumber(t *testing.T) {
 	if bad, ok := errors.AsType[*core.FieldError](err); !ok || bad.Field != "retry.jitter" {
 		t.Errorf("Validate returned %v, want an error for retry.jitter", err)
 	}
+}
+
+func TestDurationWithoutAUnitIsRejected(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		s, ctx := c.Client(), t.Context()
+		const thirty = 30
+		for _, base := range []any{core.Job{ID: "a", Schedule: core.Manual()}, core.Task{Handler: "work", ID: "a"}, core.Options{}, core.SyncOptions{}} {
+			for _, field := range durationFields(reflect.TypeOf(base), nil) {
+				value := reflect.New(reflect.TypeOf(base)).Elem()
+				value.Set(reflect.ValueOf(base))
+				value.FieldByIndex(field).SetInt(thirty)
+				var err error
+				switch v := value.Interface().(type) {
+				case core.Job:
+					err = s.Put(ctx, v)
+				case core.Task:
+					_, err = s.Enqueue(ctx, v)
+				case core.Options:
+					_, err = core.New(c.Store, &v)
+				case core.SyncOptions:
+					_, err = s.Sync(ctx, "app", declared("a"), &v)
+				}
+				if !errors.Is(err, core.ErrInvalid) {
+					t.Errorf("%T with %s of 30 nanoseconds: got %v, want ErrInvalid", base, value.Type().FieldByIndex(field).Name, err)
+				}
+			}
+		}
+	})
+}
+
+// durationFields returns the index of each exported duration in a struct and in the structs that it holds.
+func durationFields(t reflect.Type, parent []int) (all [][]int) {
+	for field := range t.Fields() {
+		index := slices.Concat(parent, field.Index)
+		switch {
+		case !field.IsExported():
+		case field.Type == reflect.TypeFor[time.Duration]():
+			all = append(all, index)
+		case field.Type.Kind() == reflect.Struct:
+			all = append(all, durationFields(field.Type, index)...)
+		}
+	}
+	return all
 }

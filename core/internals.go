@@ -18,6 +18,10 @@ type internals struct {
 	Transfer   migrate.Host
 	SessionTTL time.Duration
 
+	// PortablePayloads is true if every release of the handlers understands the payloads of the others,
+	// as the built-in handlers do. Set it before Run.
+	PortablePayloads bool
+
 	// Status converts a decoded record. The argument pods maps sessions to the names of their pods.
 	Status func(version uint64, spec *jobdef.Spec, state *step.State, pods map[string]string) JobStatus
 	Pods   func([]*fleet.Peer) []Pod

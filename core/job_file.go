@@ -100,6 +100,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job, o PutOptions) iter.S
 			requests := make([]*request.Request, len(page))
 			for i := range page {
 				requests[i] = o.request(&page[i])
+				s.noteQueue(page[i].internal())
 			}
 			if err := s.requests.DoAll(ctx, requests, o.DryRun); err != nil {
 				yield(PutResult{}, fmt.Errorf("put jobs: %w", err))

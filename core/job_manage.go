@@ -48,6 +48,7 @@ func (s *Scheduler) Put(ctx context.Context, jobs ...Job) error {
 			continue
 		}
 		valid = append(valid, &jobs[i])
+		s.noteQueue(jobs[i].internal())
 	}
 
 	room := make([]request.Request, min(len(valid), request.PutPage)) // requests are large, so all pages reuse this slice
@@ -101,6 +102,7 @@ func (s *Scheduler) Create(ctx context.Context, job Job) error {
 	if err := job.Validate(); err != nil {
 		return fmt.Errorf("create job %q: %w", job.ID, err)
 	}
+	s.noteQueue(job.internal())
 	return s.requests.Do(ctx, request.New("create", job.ID, step.Event{Type: step.EventPut, Job: job.internal(), Create: true}))
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -103,6 +104,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	c.Within("concurrency", o.Concurrency, 1, 100_000)
 	c.Between("session_ttl", o.SessionTTL, time.Second, step.MaxSessionTTL)
+	if o.Drain > 0 {
+		c.Between("drain", o.Drain, 0, math.MaxInt64)
+	}
 	for _, q := range o.Queues {
 		c.Name("queues", q, validate.MaxName)
 	}

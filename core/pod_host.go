@@ -25,6 +25,7 @@ type podHost struct {
 	notifier   *report.Notifier
 	census     *census.Maintainer
 	auditAdded chan struct{}
+	lockFreed  chan struct{}
 	trends     atomic.Pointer[queueTrends]
 }
 
@@ -33,6 +34,7 @@ func newPodHost(s *Scheduler, stripes int) *podHost {
 		scheduler:  s,
 		notifier:   s.notifier,
 		auditAdded: make(chan struct{}, 1),
+		lockFreed:  make(chan struct{}, 1),
 	}
 	handlers := make(map[string]runner.Handler, len(s.handlers))
 	for name, handler := range s.handlers {
@@ -58,7 +60,10 @@ func (h *podHost) run(ctx context.Context) error {
 
 // Duties returns the background work of the features in this package.
 func (h *podHost) Duties() []duty.Duty {
-	return []duty.Duty{h.census.Duty(), h.auditDuty(), h.spaceDuty(), h.trendDuty(), h.sessionlessExpiryDuty()}
+	return []duty.Duty{
+		h.census.Duty(), h.auditDuty(), h.spaceDuty(), h.trendDuty(), h.sessionlessExpiryDuty(),
+		h.unservedQueueDuty(), h.scheduler.locks.SweepDuty(h.lockFreed),
+	}
 }
 
 func (h *podHost) Emit(event Event) { h.notifier.Emit(event) }
@@ -84,6 +89,10 @@ func (h *podHost) Describe(info *fleet.Info) {
 func (h *podHost) Changed(key string) {
 	if strings.HasPrefix(key, keyspace.AuditPrefix) {
 		clock.Signal(h.auditAdded)
+	}
+	if strings.HasPrefix(key, keyspace.LockPrefix) {
+		h.scheduler.locks.Changed(key)
+		clock.Signal(h.lockFreed)
 	}
 	h.census.Changed(key)
 }

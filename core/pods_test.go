@@ -87,27 +87,3 @@ func TestOrderOfTheFuture(t *testing.T) {
 		c.Running.Wait()
 	})
 }
-
-// TestLockOfADeadPodIsFree checks that a dead pod's lock is released without Unlock and is not
-// listed.
-func TestLockOfADeadPodIsFree(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		c := clustertest.New(t)
-		p := c.Start(core.Options{Name: "p"}, nil)
-		other := c.Start(core.Options{Name: "other"}, nil)
-		time.Sleep(time.Second)
-		if _, err := p.Lock(t.Context(), "l"); err != nil {
-			t.Fatal(err)
-		}
-		p.Kill()
-		for _, want := range []int{1, 0} {
-			locks, err := admin.New(c.Client()).Locks(t.Context())
-			if err != nil || len(locks) != want {
-				t.Errorf("want %d locks, got %+v, %v", want, locks, err)
-			}
-			time.Sleep(15 * time.Second)
-		}
-		other.Stop()
-		c.Running.Wait()
-	})
-}

@@ -14,6 +14,14 @@ type outputCopy struct {
 	to io.WriteCloser // nil until the first write
 }
 
+// copyOutput makes a run's output also go to the writer of [Options.OpenOutput].
+func (s *Scheduler) copyOutput(run *Run) *outputCopy {
+	original := *run
+	whole := &outputCopy{tail: run.out, open: func() io.WriteCloser { return s.opts.OpenOutput(original) }}
+	run.out = whole
+	return whole
+}
+
 // Write copies p and adds it to tail, so that both receive concurrent writes in the same order.
 func (c *outputCopy) Write(p []byte) (int, error) {
 	if len(p) == 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/lock"
 	"github.com/belfry-io/belfry/core/internal/report"
 	"github.com/belfry-io/belfry/core/internal/request"
 	"github.com/belfry-io/belfry/core/internal/storeio"
@@ -36,10 +37,12 @@ type Scheduler struct {
 	requests  *request.Client
 	audit     *audit.Log
 	notifier  *report.Notifier
+	locks     *lock.Manager
 	internals internals
 	templates *jobdef.Cache // definitions that RunWith has read
 	sets      jobSets
 	queues    taskQueues
+	elsewhere otherQueues
 	roomUntil atomic.Int64 // monotonic time; see lacksRoomForTombstones
 	debounced debounceQueue
 	taskIDs   keyspace.TaskIDs
@@ -47,7 +50,6 @@ type Scheduler struct {
 	mu       sync.Mutex
 	handlers map[string]Handler
 	ran      bool
-	locks    map[string]bool // claim IDs of the locks that this pod holds or is acquiring
 }
 
 // New returns a Scheduler that uses store. If opts is nil, the defaults apply. New starts no
@@ -70,6 +72,8 @@ func New(store Store, opts *Options) (*Scheduler, error) {
 	s.notifier = report.NewNotifier(o.Name, cmp.Or(o.Logger, slog.Default()), o.OnEvent, o.LogEvents, s.clock)
 	s.requests = request.NewClient(s.client, s.notifier)
 	s.audit = s.requests.Audit()
+	s.locks = lock.NewManager(s.requests, o.Name, o.SessionTTL)
+	s.elsewhere.added = make(chan struct{}, 1)
 	s.internals.connect(s)
 	return s, nil
 }
@@ -174,19 +178,24 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		panic("belfry: Run was called twice")
 	}
 	s.ran = true
+	s.locks.InRun.Store(true)
 	s.mu.Unlock()
+	defer s.locks.InRun.Store(false)
 
 	deadlines := shutdown.Watch(ctx, s.opts.Drain)
 	stopNotifier := s.notifier.Start()
 	defer func() {
 		stopNotifier(deadlines().ForListener())
-		deadlines().LimitClose(s.store)
+		if limiter, ok := As[shutdown.CloseLimiter](s.store); ok {
+			deadlines().LimitClose(limiter)
+		}
 	}()
 
 	stripes, err := s.waitForStore(ctx)
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
+	s.sets.finish(ctx)
 	return newPodHost(s, stripes).run(ctx)
 }
 

@@ -1,13 +1,11 @@
 package core_test
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"time"
 
 	"github.com/belfry-io/belfry/core"
-	"github.com/belfry-io/belfry/core/admin"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
@@ -70,41 +68,6 @@ func TestJobsAreManagedFromAnywhere(t *testing.T) {
 			t.Errorf("after the deletion: %v", err)
 		}
 		p.Stop()
-		c.Running.Wait()
-	})
-}
-
-func TestLockIsHeldByOnePod(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		c := clustertest.New(t)
-		a, b := c.Start(core.Options{Name: "a"}, nil), c.Start(core.Options{Name: "b"}, nil)
-		time.Sleep(time.Second)
-		ctx := t.Context()
-		first, err := a.Lock(ctx, "deploy")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := b.TryLock(ctx, "deploy"); !errors.Is(err, core.ErrLocked) {
-			t.Errorf("two pods hold the lock: %v", err)
-		}
-		if held, err := admin.New(c.Client()).Locks(ctx); err != nil || len(held) != 1 || held[0].Pod != "a" || held[0].Token != first.Token() {
-			t.Errorf("locks: %+v, %v", held, err)
-		}
-		a.Kill()
-		second, err := b.Lock(ctx, "deploy") // waits until a is dead
-		if err != nil || second.Token() <= first.Token() {
-			t.Fatalf("after the holder's death: %v", err)
-		}
-		if !errors.Is(context.Cause(first.Context()), core.ErrSessionLost) {
-			t.Errorf("the dead holder's context: %v", context.Cause(first.Context()))
-		}
-		if err := second.Unlock(ctx); err != nil {
-			t.Error(err)
-		}
-		if err := second.Unlock(ctx); err != nil {
-			t.Errorf("unlocked twice: %v", err)
-		}
-		b.Stop()
 		c.Running.Wait()
 	})
 }

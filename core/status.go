@@ -28,7 +28,8 @@ type JobStatus struct {
 	Version  uint64         `json:"version"`           // version of the job's record in the store
 	Next     time.Time      `json:"next,omitzero"`     // next fire time; zero if there is none, and during a run of an [AfterCompletion] schedule
 	Paused   *Paused        `json:"paused,omitempty"`  // nil if the job is not paused
-	Finished bool           `json:"finished,omitzero"` // the same as [JobStatus.ScheduleEnded]; for the end of the work, use [JobStatus.Done]
+	Finished bool           `json:"finished,omitzero"` // the job has neither a fire time nor a run left; see also [JobStatus.Done]
+	Ending   bool           `json:"ending,omitzero"`   // the job has no fire time left, but still has runs, as a running task does
 	Pending  []RunStatus    `json:"pending,omitempty"` // active runs: running, queued or waiting for a retry
 	Fills    []jobtype.Fill `json:"fills,omitempty"`   // backfills in progress, oldest first
 	Recent   []Outcome      `json:"recent,omitempty"`  // latest outcomes, newest first, limited by Job.Keep
@@ -107,7 +108,7 @@ type JobStatus struct {
 
 // ScheduleEnded reports whether the job has no fire times left. That is already the case while a task
 // runs or waits for a retry.
-func (s *JobStatus) ScheduleEnded() bool { return s.Finished }
+func (s *JobStatus) ScheduleEnded() bool { return s.Finished || s.Ending }
 
 // Done reports whether the job has nothing left to run. A task is done once it has succeeded, failed
 // for good or been cancelled.

@@ -33,7 +33,7 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 		status.Paused = &Paused{Reason: state.PauseReason, Since: state.Since.Time(), Until: state.Until.Time()}
 	case step.ModeEnabled:
 		status.Next = nextFireOf(spec, state)
-		status.Finished = state.Finished(spec) && spec.Problem == nil
+		status.Ending = state.Finished(spec) && spec.Problem == nil
 		if len(state.Runs) > 0 && spec.Overlap != OverlapAllow && state.Cursor != 0 {
 			_, status.Behind = spec.CountDue(state.Cursor, now, maxBehind)
 		}
@@ -73,6 +73,9 @@ func statusOf(version uint64, spec *jobdef.Spec, state *step.State, now clock.Mi
 	status.SuccessTimer = state.SuccessTimer(spec).Time()
 	status.AwaitsMigration = state.Transit.Waits() || state.Transit.Holds(now)
 	status.Fills = step.BackfillsOf(spec, state)
+	if status.Done() && status.Ending {
+		status.Finished, status.Ending = true, false
+	}
 	status.Downstream = backlogOf(spec, state)
 	status.Join = joinStatusOf(spec, state.Join)
 	for _, h := range slices.Backward(state.Audit) {

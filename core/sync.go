@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -23,6 +24,11 @@ type SyncOptions struct {
 
 	// AllowEmpty permits a declaration without jobs, which removes every job of the set.
 	AllowEmpty bool
+
+	// Renamed maps the new IDs of up to 50 declared jobs to their former IDs. A renamed job keeps its
+	// pause, checkpoint, last success and due fire times, also if the deploy is rolled back. A run that is
+	// in progress ends under the former ID, without retries. An entry has no effect once its job exists.
+	Renamed map[string]string
 
 	// Paused, Progress and Calendars have the same meaning as in [PutOptions].
 	Paused    map[string]Paused
@@ -52,7 +58,7 @@ type SyncResult struct {
 	// superseded or the attempt failed.
 	Jobs []PutResult
 
-	// Removed lists the IDs of the set's jobs that are no longer declared.
+	// Removed lists the IDs of the jobs that the attempt has removed, because they are no longer declared.
 	Removed []string
 }
 
@@ -69,6 +75,13 @@ type SyncResult struct {
 //   - No running pod has had a newer declaration for a minute, as after a rollback.
 //   - Sync is called before Run, and all pods that declared the set have stopped.
 //   - The Scheduler whose declaration is in effect passes the older declaration to Sync.
+//
+// A release that fails before Run removes and renames nothing, because Sync leaves that to Run. Only a
+// Scheduler without handlers does it at once, unless a running pod declares the set. A removed job gets its
+// pause back if it is declared again.
+//
+// A pod never passes the payload of another release to its handlers. While such a declaration is in effect,
+// the pod uses the payloads that it has declared itself, and leaves new jobs to the other pods.
 //
 // This order alone decides which definition applies, so Sync ignores [jobtype.Job.Revision].
 //
@@ -114,6 +127,8 @@ type declaration struct {
 	jobs []Job // sorted by ID
 	opts SyncOptions
 	hash string
+
+	release string // see releaseID
 }
 
 // maxSetName is the maximum length of a set's name in bytes. See [PutOptions.Source].
@@ -131,6 +146,7 @@ func (s *Scheduler) newDeclaration(name string, jobs []Job, opts *SyncOptions) (
 	}
 
 	o := &d.opts
+	o.Renamed = maps.Clone(o.Renamed)
 	o.Paused = maps.Clone(o.Paused)
 	o.Progress = maps.Clone(o.Progress)
 	o.Calendars = slices.Clone(o.Calendars)
@@ -148,8 +164,13 @@ func (s *Scheduler) newDeclaration(name string, jobs []Job, opts *SyncOptions) (
 		j.Requires = slices.Clone(j.Requires)
 	}
 
-	text, err := format.Marshal([]any{s.opts.Version, o.KeepRemoved, d.jobs, o.Paused, o.Progress, o.Calendars})
+	parts := []any{s.opts.Version, o.KeepRemoved, d.jobs, o.Paused, o.Progress, o.Calendars}
+	if len(o.Renamed) > 0 {
+		parts = append(parts, o.Renamed)
+	}
+	text, err := format.Marshal(parts)
 	d.hash = records.ShortHash(text)
+	d.release = releaseID(s.opts.Version)
 	for i := range d.jobs {
 		d.jobs[i].Revision = 0 // a lower revision would block a rollback; the hash must match that of 0.6.0
 	}
@@ -164,9 +185,8 @@ func (d *declaration) validate(name string) error {
 	if len(d.jobs) == 0 && !d.opts.AllowEmpty {
 		c.Field("jobs", "the list is empty", "set SyncOptions.AllowEmpty to remove every job of the set")
 	}
-	if d.opts.Timeout < 0 {
-		c.Field("timeout", "the duration is negative", "use a positive duration, or 0 for the default")
-	}
+	c.Between("timeout", d.opts.Timeout, 0, math.MaxInt64)
+	d.validateRenamed(&c)
 	for i := range d.jobs {
 		j := &d.jobs[i]
 		if i > 0 && j.ID == d.jobs[i-1].ID {
@@ -188,10 +208,13 @@ func (d *declaration) validate(name string) error {
 	return errors.Join(c...)
 }
 
-// has reports whether the declaration contains the job.
-func (d *declaration) has(id string) bool {
-	_, found := slices.BinarySearchFunc(d.jobs, id, func(j Job, id string) int { return cmp.Compare(j.ID, id) })
-	return found
+// job returns the declared job with the given ID, or nil.
+func (d *declaration) job(id string) *Job {
+	i, found := slices.BinarySearchFunc(d.jobs, id, func(j Job, id string) int { return cmp.Compare(j.ID, id) })
+	if !found {
+		return nil
+	}
+	return &d.jobs[i]
 }
 
 // logSync is the default value of [SyncOptions.Report].

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
+	"maps"
 	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
+	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/request"
@@ -30,9 +31,11 @@ type syncAttempt struct {
 	declaration *declaration
 	progressed  func() // restarts the timeout
 
+	record     records.Sync // as of the start
 	generation uint64
 	storeEpoch string
 	announced  bool
+	deferred   bool // Run has to finish the attempt
 	result     SyncResult
 }
 
@@ -64,7 +67,7 @@ func (a *syncAttempt) run(ctx context.Context) error {
 		// Unless a forgotten rank is restored, a restart would make the declaration the newest.
 		forgotten := record.Ranks[a.declaration.hash] == 0
 		if apply {
-			record.Begin(a.declaration.hash, rank, now)
+			record.Begin(a.declaration.hash, a.declaration.release, rank, now)
 			record.Early = env.Move.Incoming()
 		} else if forgotten {
 			record.SetRank(a.declaration.hash, rank)
@@ -72,6 +75,7 @@ func (a *syncAttempt) run(ctx context.Context) error {
 		announce := record.Current == a.declaration.hash && !record.Announced && a.scheduler.Session() != ""
 		record.Announced = record.Announced || announce
 		a.generation = record.Generation
+		a.record = *record
 		a.announced = record.Announced
 		return apply || forgotten || announce, nil
 	})
@@ -79,6 +83,7 @@ func (a *syncAttempt) run(ctx context.Context) error {
 		return err
 	}
 
+	a.foreign.Store(!apply && a.record.MayHaveJobsOfOthers(a.declaration.hash, a.declaration.release))
 	a.rank = rank
 	a.replaces = ""
 	if !apply {
@@ -152,6 +157,7 @@ func (a *syncAttempt) unchanged(ctx context.Context) ([]PutResult, error) {
 		requests := make([]*request.Request, len(page))
 		for i := range page {
 			requests[i] = o.request(&page[i])
+			a.scheduler.noteQueue(page[i].internal())
 		}
 		if err := a.scheduler.requests.DoAll(ctx, requests, true); err != nil {
 			return nil, err
@@ -171,27 +177,58 @@ func (a *syncAttempt) unchanged(ctx context.Context) ([]PutResult, error) {
 // apply stores the declared jobs, removes the set's other jobs and marks the record as done.
 func (a *syncAttempt) apply(ctx context.Context) error {
 	a.result = SyncResult{Restored: a.newEpoch(), Jobs: make([]PutResult, 0, len(a.declaration.jobs))}
-	if err := a.put(ctx); err != nil {
+	mayRemove, err := a.mayRemove(ctx)
+	if err != nil {
 		return err
 	}
+	notRenamed, err := a.rename(ctx, mayRemove)
+	if err != nil {
+		return err
+	}
+	if err := a.put(ctx, notRenamed); err != nil {
+		return err
+	}
+	a.deferred = len(notRenamed) > 0
 	rejected := slices.ContainsFunc(a.result.Jobs, func(r PutResult) bool { return r.Err != nil })
-	if !rejected { // a rejected job may be the replacement for a removed one
-		if err := a.remove(ctx); err != nil {
+	if !rejected && !a.deferred { // a rejected job may be the replacement for a removed one
+		if err := a.remove(ctx, mayRemove); err != nil {
 			return err
 		}
 	}
+	if a.deferred {
+		return nil
+	}
 	return a.ifCurrent(ctx, func(record *records.Sync) bool {
 		record.Done = true
+		record.Mixed = record.Mixed && record.RepeatAt != 0
 		record.At = a.scheduler.clock.Now().Store
 		keptRemoved := a.declaration.opts.KeepRemoved && len(a.result.Removed) > 0
 		record.Partial = rejected || keptRemoved
+		record.Renamed = a.declaration.opts.Renamed
+		record.Inherited = nil
+		maps.DeleteFunc(record.Pauses, func(id string, _ Paused) bool { return a.declaration.job(id) != nil })
 		return true
 	})
 }
 
-func (a *syncAttempt) put(ctx context.Context) error {
+// put stores the declared jobs, except that it makes only a dry run for the postponed IDs.
+func (a *syncAttempt) put(ctx context.Context, postponed []string) error {
+	rest := slices.DeleteFunc(slices.Clone(a.declaration.jobs), func(j Job) bool { return slices.Contains(postponed, j.ID) })
 	o := a.putOptions()
-	rest := a.declaration.jobs
+	o.Paused = map[string]Paused{}
+	maps.Copy(o.Paused, a.record.Pauses)
+	maps.Copy(o.Paused, a.declaration.opts.Paused)
+	if err := a.putPages(ctx, rest, o); err != nil || len(postponed) == 0 {
+		return err
+	}
+
+	o.DryRun = true
+	err := a.putPages(ctx, format.ConvertAll(postponed, func(id string) Job { return *a.declaration.job(id) }), o)
+	slices.SortFunc(a.result.Jobs, func(a, b PutResult) int { return cmp.Compare(a.Job.ID, b.Job.ID) })
+	return err
+}
+
+func (a *syncAttempt) putPages(ctx context.Context, rest []Job, o PutOptions) error {
 	for {
 		page := pageOf(rest)
 		for r, err := range a.scheduler.PutAll(ctx, page, o) {
@@ -212,52 +249,6 @@ func (a *syncAttempt) put(ctx context.Context) error {
 			return nil
 		}
 	}
-}
-
-// remove deletes or marks the set's jobs that are not declared.
-func (a *syncAttempt) remove(ctx context.Context) error {
-	var paused []string
-	for job, err := range a.scheduler.Jobs(ctx, JobQuery{SkipTasks: true}) {
-		if err != nil {
-			return err
-		}
-		a.progressed()
-		if job.Source == nil || job.Source.Name != a.name || a.declaration.has(job.ID) {
-			continue
-		}
-		a.result.Removed = append(a.result.Removed, job.ID)
-		if job.Paused != nil {
-			paused = append(paused, job.ID)
-		}
-	}
-	a.warnOfLostPauses(ctx, paused)
-	for page := range slices.Chunk(a.result.Removed, MaxBatch) {
-		// The scan may have seen the jobs of a newer declaration. A read of the record could be
-		// stale, so only a write proves that there is no such declaration.
-		err := a.ifCurrent(ctx, func(*records.Sync) bool { return true })
-		if err != nil {
-			return err
-		}
-		if a.declaration.opts.KeepRemoved {
-			err = a.scheduler.MarkLeft(ctx, a.name, page)
-		} else {
-			_, err = a.scheduler.Prune(ctx, a.name, page)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// warnOfLostPauses logs the paused jobs that the attempt is about to delete.
-func (a *syncAttempt) warnOfLostPauses(ctx context.Context, ids []string) {
-	if len(ids) == 0 || a.declaration.opts.KeepRemoved {
-		return
-	}
-	const message = "deleting paused jobs that are no longer declared"
-	cmp.Or(a.scheduler.opts.Logger, slog.Default()).WarnContext(ctx, message,
-		slog.String("set", a.name), slog.Int("jobs", len(ids)), slog.Any("ids", loggedIDs(ids)))
 }
 
 // ifCurrent passes the record to change if the record still has the attempt's generation. It writes

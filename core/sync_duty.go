@@ -52,6 +52,34 @@ func (sets *jobSets) list() []*jobSet {
 	return sets.all
 }
 
+// find returns the named set, or nil.
+func (sets *jobSets) find(name string) *jobSet {
+	all := sets.list()
+	if i := slices.IndexFunc(all, func(set *jobSet) bool { return set.name == name }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// finish removes and renames the jobs that Sync has left to Run, before the pod can claim them. After a
+// failure, the set's duty tries again.
+func (sets *jobSets) finish(ctx context.Context) {
+	for _, set := range sets.list() {
+		if set.lock(ctx) != nil {
+			return
+		}
+		var result SyncResult
+		var err error
+		if set.deferred {
+			result, err = set.reconcile(ctx)
+		}
+		set.unlock()
+		if result.Jobs != nil {
+			set.declared.Load().opts.Report(result, err)
+		}
+	}
+}
+
 // hashes returns the value of fleet.Info.Sets.
 func (sets *jobSets) hashes() map[string]string {
 	var hashes map[string]string

@@ -24,6 +24,7 @@ type jobSet struct {
 	name      string
 	id        string // hash of name
 	declared  atomic.Pointer[declaration]
+	foreign   atomic.Bool // at the last check, the store could have jobs from another release
 
 	busy chan struct{} // a lock that guards the following fields and is held during an attempt
 
@@ -32,6 +33,7 @@ type jobSet struct {
 	requested  bool         // a call of Sync has not been completed yet
 	epoch      string       // store epoch of the last completed check
 	superseded bool
+	deferred   bool // the latest attempt has left jobs for Run to remove
 	failing    bool
 	checkAt    time.Duration // monotonic time of the next check
 
@@ -98,6 +100,7 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 
 	set.requested = false
 	set.failing = false
+	set.deferred = a.deferred
 	set.superseded = a.result.Superseded
 	set.epoch = a.storeEpoch
 	switch {

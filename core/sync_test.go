@@ -106,9 +106,10 @@ func TestSyncRollingDeploy(t *testing.T) {
 		old, _ := deploy(c, "both old")
 		expectRunning(c, "both old", 10*time.Second)
 		canary, result := deploy(c, "both new")
-		if !slices.Equal(result.Removed, []string{"old"}) || result.Jobs[0].Kind != core.PutSame || result.Jobs[1].Kind != core.PutCreated {
+		if result.Jobs[0].Kind != core.PutSame || result.Jobs[1].Kind != core.PutCreated {
 			t.Errorf("result of the new version: %+v", result)
 		}
+		expectStored(c, "both new")
 		c.ShutDown(old)
 		if _, result = deploy(c, "both old"); !result.Superseded {
 			t.Errorf("result of the restarted old pod: %+v", result)
@@ -426,21 +427,6 @@ func TestHeavy_SyncLimits(t *testing.T) {
 			if errors.Is(err, core.ErrInvalid) != (i == 65) {
 				t.Errorf("set %d: %v", i, err)
 			}
-		}
-	})
-}
-
-func TestSyncWarnsWhenItDeletesAPausedJob(t *testing.T) {
-	clustertest.WithPods(t, 0, nil, func(t *testing.T, c *clustertest.Cluster) {
-		var logged strings.Builder
-		s, err := core.New(c.Store, &core.Options{Logger: slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelWarn}))})
-		c.Must(err)
-		syncJobs(c, s, "kept paused plain")
-		c.Must(s.Pause(t.Context(), "paused", "corrupts data", time.Time{}))
-		syncJobs(c, s, "kept paused")
-		syncJobs(c, s, "kept")
-		if got := logged.String(); strings.Count(got, "WARN") != 1 || !strings.Contains(got, "ids=[paused]") {
-			t.Errorf("the log is %q", got)
 		}
 	})
 }

@@ -30,6 +30,10 @@ type Task struct {
 	// Enqueue generates a unique ID. Handler and ID together are limited to 199 bytes.
 	ID string `json:"id,omitempty"`
 
+	// UniqueWhileUnfinished makes the ID deduplicate only while the stored task waits, runs or is being
+	// retried. Enqueue replaces a task that has succeeded or failed. It needs an ID.
+	UniqueWhileUnfinished bool `json:"unique_while_unfinished,omitempty"`
+
 	Handler string    `json:"handler"`
 	Payload Payload   `json:"payload,omitzero"`
 	At      time.Time `json:"at,omitzero"` // earliest start; a zero or past time means now
@@ -53,6 +57,12 @@ type Task struct {
 	GroupLimit int               `json:"group_limit,omitempty"`
 	GroupRate  Rate              `json:"group_rate,omitzero"`
 	Labels     map[string]string `json:"labels,omitempty"`
+
+	// OnFailure lists the jobs to run once the task has failed for good, whether through an error, a
+	// timeout, its Deadline or the loss of its pod. Each job runs once for each failure, even after a
+	// crash. Give such a job the schedule [Manual]. Its [Run.After] has the job ID of the task, for which
+	// [Scheduler.Job] returns the payload and the outcome.
+	OnFailure []string `json:"on_failure,omitempty"`
 
 	// Ordered makes the later tasks with the same Group, Queue and Priority wait until this task has
 	// an outcome, even while it waits for a retry. It needs a Group, whose limit is then 1.
@@ -128,6 +138,7 @@ func (t *Task) definition() *jobdef.Job {
 		Group:      t.Group,
 		GroupLimit: t.GroupLimit,
 		GroupRate:  t.GroupRate,
+		OnFailure:  t.OnFailure,
 		Ordered:    t.Ordered,
 		Discard:    t.Discard,
 		Deadline:   t.Deadline.UTC(),
@@ -164,6 +175,10 @@ func (t *Task) fillFrom(defaults *Task) {
 	t.Discard = cmp.Or(t.Discard, defaults.Discard)
 	t.Debounce = cmp.Or(t.Debounce, defaults.Debounce)
 	t.MaxDelay = cmp.Or(t.MaxDelay, defaults.MaxDelay)
+	t.UniqueWhileUnfinished = cmp.Or(t.UniqueWhileUnfinished, defaults.UniqueWhileUnfinished)
+	if t.OnFailure == nil {
+		t.OnFailure = defaults.OnFailure
+	}
 	if t.At.IsZero() {
 		t.At = defaults.At
 	}
@@ -202,6 +217,9 @@ func (t *Task) validDefinition(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef
 		c.Field("at_most_once", "a task that runs at most once cannot have retries", "remove at_most_once or retry.max")
 	case !t.AtMostOnce && t.Retry.Max < NoTaskRetries:
 		c.Field("retry.max", fmt.Sprintf("%d is out of range", t.Retry.Max), "use -1 for no retries, or 1 to 1000")
+	}
+	if t.UniqueWhileUnfinished && t.ID == "" {
+		c.Field("unique_while_unfinished", "the task has no ID that could be unique", "set id as well")
 	}
 	t.checkDebounce(&c)
 	c.Add(checkStartBeforeDeadline(t.At, t.Deadline))

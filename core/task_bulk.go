@@ -133,7 +133,7 @@ func (b *bulkChange) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, ok := b.scheduler.store.(IncidentRewriter); b.Action == EraseTasks && !ok {
+	if _, ok := As[IncidentRewriter](b.scheduler.store); b.Action == EraseTasks && !ok {
 		return errCannotErase()
 	}
 	if b.After == "" && !b.DryRun {

@@ -123,7 +123,7 @@ func (b *bulkChange) rewrite(ctx context.Context, entries []Entry) error {
 		b.result.Errors += len(entries)
 		return nil
 	}
-	rewriter, _ := b.scheduler.store.(IncidentRewriter) // run has checked it
+	rewriter, _ := As[IncidentRewriter](b.scheduler.store) // run has checked it
 	for batch := range slices.Chunk(entries, rewriteBatch) {
 		switch err := rewriter.RewriteIncidents(ctx, batch); {
 		case errors.Is(err, errors.ErrUnsupported): // from a wrapper around the store

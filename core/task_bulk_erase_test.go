@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // failWithAddress puts the task's label "to" into its error and its output.
@@ -131,7 +132,7 @@ func TestRefusedErasureChangesNothing(t *testing.T) {
 		editorElsewhere := admin.Access{operator, {Role: admintype.RoleEditor, Queues: []string{"other"}}}
 		eraseTasks(c, admin.WithAccess(t.Context(), editorElsewhere), change, "0 tasks, 0 errors, 0 unattributed")
 		expectRefusal(admin.WithAccess(t.Context(), admin.Access{operator}), c.Client(), "editor")
-		expectRefusal(t.Context(), clientOf(c, struct{ core.Store }{c.Store}), "cannot change its incident log")
+		expectRefusal(t.Context(), clientOf(c, faultstore.Bare(c.Store)), "cannot change its incident log")
 		if after := placesOf(c, "acme@"); !slices.Equal(after, before) {
 			t.Errorf("got %q, want %q", after, before)
 		}

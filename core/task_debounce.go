@@ -28,6 +28,9 @@ func (t *Task) checkDebounce(c *validate.Errors) {
 	if t.ID == "" {
 		c.Field("debounce", "the task has no ID by which to find the task that it replaces", "set id as well")
 	}
+	if t.UniqueWhileUnfinished {
+		c.Field("debounce", "a debounced task is never a duplicate", "remove debounce or unique_while_unfinished")
+	}
 	if t.Ordered {
 		c.Field("debounce", "a debounced task changes its start time, so it cannot keep an order", "remove debounce or ordered")
 	}

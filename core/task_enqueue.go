@@ -30,11 +30,11 @@ type Enqueued struct {
 // goroutine, use [Scheduler.EnqueueAll].
 //
 // An invalid task causes a [*FieldError]. If the error is [ErrUncertain], the task may have been
-// stored. You can safely repeat the call if the task has an ID, has no [Task.Debounce], and is
-// still within its retention.
+// stored. You can safely repeat the call if the task has an ID, is still within its retention, and
+// has neither [Task.Debounce] nor [Task.UniqueWhileUnfinished].
 //
 // If the store's response is lost, Enqueue tries to confirm a new task for five minutes, or for half of the
-// task's retention if that is shorter. For a debounced task, the limit is 30 seconds. A write that replaces a
+// task's retention if that is shorter. With those two fields, the limit is 30 seconds. A write that replaces a
 // stored task is resent until ctx ends.
 func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 	if s.opts.OnEnqueue == nil {
@@ -50,6 +50,7 @@ func (s *Scheduler) enqueue(ctx context.Context, task *Task, ticket *request.Sha
 	access := authz.Of(ctx)
 	allowed := err == nil && access.AllowsJob(admintype.RoleEditor, job) && access.AllowsStoringID(job.ID)
 	if allowed {
+		s.noteQueue(job)
 		err = s.registerQueue(ctx, job.QueueName())
 	}
 	if err != nil {
@@ -68,6 +69,7 @@ func (s *Scheduler) putTask(ctx context.Context, task *Task, job *jobdef.Job, ti
 		Type:     step.EventPut,
 		Job:      job,
 		Create:   task.Debounce == 0,
+		ReuseID:  task.UniqueWhileUnfinished,
 		Task:     true,
 		UniqueID: task.ID == "",
 		Debounce: task.debounce(),

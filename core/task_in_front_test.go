@@ -23,7 +23,7 @@ func TestTaskInFrontReadsOnlyTheStartOfABacklog(t *testing.T) {
 		}
 		entries := 0
 		count := faultstore.Rule{Methods: faultstore.Due, After: func(call *faultstore.Call) { entries += len(call.Records) }}
-		store := faultstore.Wrap(struct{ core.Store }{c.Store.Connect()}, count) // without a fast count
+		store := faultstore.Wrap(faultstore.Bare(c.Store.Connect()), count) // without a fast count
 		front, err := admin.New(clientOf(c, store)).TaskInFront(t.Context(), "work~0001")
 		if front != "work~3000" || err != nil || entries > 2000 {
 			t.Errorf("got %q, %v after reading %d entries", front, err, entries)

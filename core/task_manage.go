@@ -52,7 +52,8 @@ func (s *Scheduler) RescheduleTask(ctx context.Context, id string, at time.Time)
 // runs. If the task is running, its handler's context is cancelled and the attempt is not retried.
 // The ID can then be enqueued again.
 //
-// CancelTask returns [ErrNotFound] if the task does not exist or has finished.
+// CancelTask returns [ErrNotFound] if the task does not exist or has finished. Like the other methods
+// for one task, it returns [ErrInvalid] for a bare [Task.ID], so pass the result of [Kind.TaskID].
 func (s *Scheduler) CancelTask(ctx context.Context, id string) error {
 	req := newTaskRequest("cancel", id, func(_ *jobdef.Spec, state *step.State) (step.Event, error) {
 		if state.Idle() {
@@ -111,6 +112,16 @@ func (s *Scheduler) pauseTask(ctx context.Context, id string, pause step.Event) 
 
 var errTaskFinished = fmt.Errorf("pending task %w: the task has already finished", ErrNotFound)
 
+// errOwnID rejects an ID without a handler. The tasks of several handlers often share an ID, so a guess
+// could change the wrong task. Callers often ignore ErrNotFound, so the error must not match that.
+func errOwnID() error {
+	return &FieldError{
+		Field:   "id",
+		Problem: "the ID does not name the task's handler",
+		Remedy:  "use the job ID HANDLER" + keyspace.TaskMark + "ID, which Enqueue and TaskID return",
+	}
+}
+
 func errNotATask() error {
 	return &FieldError{
 		Field:   "id",
@@ -125,7 +136,7 @@ func newTaskRequest(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (
 	req.MakeEvent = func(spec *jobdef.Spec) (step.Event, error) {
 		switch {
 		case spec == nil && !strings.Contains(id, keyspace.TaskMark):
-			return step.Event{}, fmt.Errorf("%w; a task's job ID has the form HANDLER%sID", ErrNotFound, keyspace.TaskMark)
+			return step.Event{}, errOwnID()
 		case spec == nil:
 			return step.Event{}, ErrNotFound
 		case !spec.IsTask():

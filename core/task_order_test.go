@@ -16,7 +16,6 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
-	"github.com/belfry-io/belfry/transfer"
 )
 
 // A ticketStore shifts the time that its client sees, and counts the writes of the ticket record.
@@ -158,7 +157,7 @@ func TestTicketsContinueAfterAMigration(t *testing.T) {
 		time.Sleep(time.Second)
 		c.Enqueue(other) // the target has its own clock
 		last := source.Job("work~c").Progress.Ticket
-		_, err := transfer.Migrate(t.Context(), source.Client().Store(), c.Client().Store(), core.MigrateOptions{})
+		_, err := source.Client().Internals().Transfer.MigrateTo(t.Context(), c.Client().Internals().Transfer, core.MigrateOptions{})
 		c.Must(err)
 		if next := c.Job(c.Enqueue(other).Job).Progress.Ticket; !next.After(last) {
 			t.Errorf("the ticket %v follows %v", next, last)
@@ -173,7 +172,7 @@ func TestTicketedTaskEntersItsLaneWhenAMigrationReleasesIt(t *testing.T) {
 		target, err := core.New(c.Store.Connect(), &core.Options{Standby: true})
 		c.Must(err)
 		enqueueFrom(c, target, orderedTask("a"))
-		_, err = transfer.Migrate(t.Context(), clustertest.New(t).Client().Store(), target.Store(), core.MigrateOptions{AllowUnserved: true})
+		_, err = clustertest.New(t).Client().Internals().Transfer.MigrateTo(t.Context(), target.Internals().Transfer, core.MigrateOptions{AllowUnserved: true})
 		c.Must(err)
 		recs, err := c.Store.Get(t.Context(), core.GetQuery{Keys: []string{"job/work~a"}})
 		c.Must(err)

@@ -401,3 +401,39 @@ func TestReplacementOfACancelledTaskHasNoLastSuccess(t *testing.T) {
 		}
 	})
 }
+
+// Callers ignore ErrNotFound from CancelTask, because the task may have finished.
+func TestTaskIDWithoutItsHandlerIsInvalid(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		s, ctx := c.Client(), t.Context()
+		id := c.Enqueue(core.Task{ID: "order-1", At: time.Now().Add(time.Hour)}).Job
+		_, retry := s.RetryTask(ctx, "order-1")
+		_, reschedule := s.RescheduleTask(ctx, "order-1", time.Now())
+		_, wait := s.WaitTask(ctx, "order-1")
+		for _, err := range []error{s.CancelTask(ctx, "order-1"), retry, reschedule, wait} {
+			if !errors.Is(err, core.ErrInvalid) || errors.Is(err, core.ErrNotFound) || !strings.Contains(err.Error(), "TaskID") {
+				t.Errorf("got %v, want ErrInvalid with the remedy", err)
+			}
+		}
+		c.Must(s.CancelTask(ctx, id))
+	})
+}
+
+func TestTaskIsFinishedOnlyAfterItsLastAttempt(t *testing.T) {
+	failSlowly := func(context.Context, core.Run) error {
+		time.Sleep(10 * time.Second)
+		return errors.New("failed")
+	}
+	clustertest.WithPods(t, 1, failSlowly, func(t *testing.T, c *clustertest.Cluster) {
+		id := c.Enqueue(core.Task{At: time.Now().Add(5 * time.Second), Retry: core.Retry{Max: 1, Delay: 20 * time.Second}}).Job
+		for range 60 {
+			if job := c.Job(id); job.Finished != (len(job.Recent) == 1) || job.Finished != job.Done() {
+				t.Fatalf("Finished is %t with %d outcomes and the runs %+v", job.Finished, len(job.Recent), job.Pending)
+			}
+			passFakeTime(time.Second)
+		}
+		if !c.Job(id).Finished {
+			t.Error("the task has not finished")
+		}
+	})
+}

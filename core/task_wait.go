@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/belfry-io/belfry/core/admintype"
@@ -94,6 +95,8 @@ func (w *taskWait) poll(ctx context.Context) (Outcome, error) {
 	switch {
 	case !access.AdmitsID(admintype.RoleViewer, w.id), spec != nil && !access.AllowsJob(admintype.RoleViewer, &spec.Job):
 		return Outcome{}, authz.Forbidden(ctx, admintype.RoleViewer, "this job")
+	case spec == nil && w.from == 0 && !strings.Contains(w.id, keyspace.TaskMark):
+		return Outcome{}, errOwnID()
 	case spec == nil:
 		return w.missing(ctx, &rec)
 	case spec.Problem != nil:

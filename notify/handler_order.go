@@ -133,7 +133,7 @@ func (d *delivery) readEnded(ctx context.Context, ids map[string]bool) (map[stri
 		if err != nil && !gone {
 			return ended, err
 		}
-		if gone || j.Handler != d.r.Handler || j.Finished && len(j.Pending) == 0 {
+		if gone || j.Handler != d.r.Handler || j.Finished {
 			ended[id] = true
 		}
 	}

@@ -20,7 +20,7 @@ type success struct {
 func (m *state) trackTimer(j *core.JobStatus, before map[string]success, x *snapshot) {
 	delete(before, j.ID)
 	limit, _ := health.SuccessWithin(j.Labels) // an invalid label is a problem of the job
-	if limit > 0 && !j.Finished && len(m.Successes)+len(before) < maxTracked {
+	if limit > 0 && !j.ScheduleEnded() && len(m.Successes)+len(before) < maxTracked {
 		m.Successes[j.ID] = success{At: cmp.Or(j.SuccessTimer, x.Now), Limit: limit}
 	}
 }

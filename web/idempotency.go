@@ -34,6 +34,12 @@ func (q *request) identifyTask(t *core.Task, written []byte) error {
 	key := q.workKey("", written)
 	switch {
 	case key == "":
+	case t.UniqueWhileUnfinished:
+		return &core.FieldError{
+			Field:   "unique_while_unfinished",
+			Problem: "a repeated request would replace the finished task, so the " + idempotencyHeader + " header cannot be honoured",
+			Remedy:  "remove the header or the field",
+		}
 	case t.Debounce != 0:
 		return &core.FieldError{
 			Field:   "debounce",

@@ -99,7 +99,8 @@ that prints it there and up to 100 hosts. "certain" is true if the only host is 
 	"POST /tasks": `
 If the handler and ID are already stored, the status is 200 with "duplicate", and the response describes the
 stored task. A debounced task that replaces a waiting one gets 200 with "replaced". An Idempotency-Key gives a task
-without an ID one that a repeated request gives it too. A debounced task cannot have that header.`,
+without an ID one that a repeated request gives it too. A task with "debounce" or "unique_while_unfinished" cannot
+have that header.`,
 
 	"POST /task-batches": `
 The status is 200 even if some tasks fail. "results" has a job or an error for each task, and "failed" counts the

@@ -12,14 +12,16 @@
 // A slow or stalled machine does not make a case fail, provided that the store's own calls do not
 // time out. Give the store under test a request timeout of a minute or so.
 //
-// The suite never skips a case. Cases return errors instead of failing a test directly, so that the
-// suite itself can be tested (see [Case.Check]).
+// The suite skips only the cases of optional features that a store lacks, and lists those features.
+// Cases return errors instead of failing a test directly, so that the suite itself can be tested (see
+// [Case.Check]).
 package backendtest
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -55,26 +57,42 @@ type Case struct {
 // Run runs every case as a subtest. It calls fresh to create an empty Place for each case.
 func Run(t *testing.T, fresh func(t *testing.T) Place) {
 	t.Helper()
+	var all []string
 	for _, c := range Cases() {
 		t.Run(strings.ReplaceAll(c.Name, " ", "_"), func(t *testing.T) {
-			if err := c.Check(t.Context(), fresh(t)); err != nil {
-				t.Errorf("%v\n\tthe contract requires:\n\t- %s", err, strings.Join(c.Rules, "\n\t- "))
+			missing, err := c.check(t.Context(), fresh(t))
+			if err != nil {
+				t.Fatalf("%v\n\tthe contract requires:\n\t- %s", err, strings.Join(c.Rules, "\n\t- "))
+			}
+			if len(missing) > 0 {
+				all = append(all, missing...)
+				t.Skipf("not tested completely, because this is missing: %s", strings.Join(missing, ", "))
 			}
 		})
+	}
+	if slices.Sort(all); len(all) > 0 {
+		t.Logf("not tested, because the store or the Place lacks them: %s", strings.Join(slices.Compact(all), ", "))
 	}
 }
 
 // Check runs the case in an empty Place. It returns an error that describes the contract violation,
 // or nil if the case passes. Check closes the connections that it opens.
-func (c Case) Check(ctx context.Context, place Place) (err error) {
+func (c Case) Check(ctx context.Context, place Place) error {
+	_, err := c.check(ctx, place)
+	return err
+}
+
+// check also returns the optional features that the case would have tested.
+func (c Case) check(ctx context.Context, place Place) (missing []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, caseTimeout)
 	defer cancel()
 	e := &env{ctx: ctx, place: place}
 	defer func() { err = errors.Join(err, e.close()) }()
-	return catch(func() error {
+	err = catch(func() error {
 		e.store = e.connect()
 		return c.run(e)
 	})
+	return e.missing, err
 }
 
 // Cases returns all cases, in the recommended order for implementing a new backend.
@@ -108,6 +126,31 @@ type env struct {
 	place  Place
 	store  core.Store // the first connection
 	opened []core.Store
+
+	missing []string // the optional features that the case could not test
+}
+
+// optionalOf returns an optional interface of a connection, or records that it is missing.
+func optionalOf[T any](e *env, store core.Store) (T, bool) {
+	found, ok := core.As[T](store)
+	if !ok {
+		e.lacks(reflect.TypeFor[T]().String())
+	}
+	return found, ok
+}
+
+// canEmpty reports whether the Place can be emptied, and records it if not.
+func (e *env) canEmpty() bool {
+	if e.place.Empty == nil {
+		e.lacks("Place.Empty")
+	}
+	return e.place.Empty != nil
+}
+
+func (e *env) lacks(feature string) {
+	if !slices.Contains(e.missing, feature) {
+		e.missing = append(e.missing, feature)
+	}
 }
 
 // connect opens another connection.

@@ -79,7 +79,7 @@ func dueRange(e *env) error {
 // dueCount counts ranges whose ends have several records. A store need not implement
 // [core.DueCounter].
 func dueCount(e *env) error {
-	counter, ok := e.store.(core.DueCounter)
+	counter, ok := optionalOf[core.DueCounter](e, e.store)
 	if !ok {
 		return nil
 	}

@@ -80,7 +80,7 @@ func (e *env) wantErrEpoch(s core.Store) error {
 // If the Place cannot be emptied, it checks only that a new connection sees the same epoch.
 func emptied(e *env) error {
 	before := e.observeEpoch(e.store)
-	if e.place.Empty != nil {
+	if e.canEmpty() {
 		if err := e.place.Empty(e.ctx); err != nil {
 			return fmt.Errorf("empty the store: %w", err)
 		}
@@ -90,8 +90,8 @@ func emptied(e *env) error {
 	}
 	next := e.connect()
 	a := e.apply(next)
-	if (a.Epoch != before) != (e.place.Empty != nil) {
-		return fmt.Errorf("epoch is %q and was %q; store was emptied: %t", a.Epoch, before, e.place.Empty != nil)
+	if (a.Epoch != before) != (e.canEmpty()) {
+		return fmt.Errorf("epoch is %q and was %q; store was emptied: %t", a.Epoch, before, e.canEmpty())
 	}
 	return nil
 }
@@ -99,12 +99,12 @@ func emptied(e *env) error {
 // adopt calls Adopt twice and checks that each call starts a new epoch. It first empties the store
 // if the Place supports that.
 func adopt(e *env) error {
-	adopter, ok := e.store.(core.Adopter)
+	adopter, ok := optionalOf[core.Adopter](e, e.store)
 	if !ok {
 		return nil // Adopter is optional
 	}
 	before := e.observeEpoch(e.store)
-	if e.place.Empty != nil {
+	if e.canEmpty() {
 		if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(e.store)); err != nil {
 			return err
 		}
@@ -127,8 +127,8 @@ func adopt(e *env) error {
 // rejoin checks that a refused connection can switch to the epoch of an emptied store, and that other
 // connections stay refused.
 func rejoin(e *env) error {
-	rejoiner, ok := e.store.(core.Rejoiner)
-	if !ok || e.place.Empty == nil {
+	rejoiner, ok := optionalOf[core.Rejoiner](e, e.store)
+	if !ok || !e.canEmpty() {
 		return nil // Rejoiner is optional
 	}
 	other := e.connect()
@@ -148,13 +148,13 @@ func rejoin(e *env) error {
 // adoptionFollowed adopts the store on one connection and checks that another connection switches
 // to the new epoch. If the Place can be emptied, it repeats the check on an emptied store.
 func adoptionFollowed(e *env) error {
-	adopter, ok := e.store.(core.Adopter)
+	adopter, ok := optionalOf[core.Adopter](e, e.store)
 	if !ok {
 		return nil // Adopter is optional
 	}
 	other := e.connect()
 	e.observeEpoch(other)
-	if err := e.checkFollowsAdoption(adopter, other); err != nil || e.place.Empty == nil {
+	if err := e.checkFollowsAdoption(adopter, other); err != nil || !e.canEmpty() {
 		return err
 	}
 	if err := cmp.Or(e.place.Empty(e.ctx), e.wantErrEpoch(other)); err != nil {
@@ -170,7 +170,7 @@ func adoptionFollowed(e *env) error {
 // never saw the old epoch, must be able to see the rollback and to adopt the store on behalf of
 // other.
 func (e *env) checkAdoptionByNewClient(other core.Store) error {
-	if _, ok := other.(core.RollbackReporter); !ok {
+	if _, ok := optionalOf[core.RollbackReporter](e, other); !ok {
 		return nil
 	}
 	refused := time.Now()
@@ -178,7 +178,7 @@ func (e *env) checkAdoptionByNewClient(other core.Store) error {
 		return err
 	}
 	fresh := e.connect()
-	reporter, ok := fresh.(core.RollbackReporter)
+	reporter, ok := core.As[core.RollbackReporter](fresh)
 	if !ok {
 		return errors.New("only some connections report rollbacks")
 	}

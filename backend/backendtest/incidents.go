@@ -150,7 +150,7 @@ func manyIncidents(e *env) error {
 // rewrittenIncidents rewrites a full batch, in which some entries match no incident. A store need not
 // implement [core.IncidentRewriter].
 func rewrittenIncidents(e *env) error {
-	rewriter, ok := e.store.(core.IncidentRewriter)
+	rewriter, ok := optionalOf[core.IncidentRewriter](e, e.store)
 	if !ok {
 		return nil
 	}

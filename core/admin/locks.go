@@ -9,6 +9,7 @@ import (
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/authz"
+	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
 	"github.com/belfry-io/belfry/core/internal/step"
@@ -19,7 +20,7 @@ import (
 type LockInfo struct {
 	Name    string    `json:"name"`
 	Pod     string    `json:"pod,omitempty"`
-	Session string    `json:"session"`
+	Session string    `json:"session"` // empty if the holder is not a pod
 	Token   uint64    `json:"token"`
 	Since   time.Time `json:"since"`
 }
@@ -30,6 +31,10 @@ func (c *Client) Locks(ctx context.Context) ([]LockInfo, error) {
 	liveness, err := c.requests.Liveness(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the sessions to find the lock holders: %w", err)
+	}
+	now, err := c.Now(ctx)
+	if err != nil {
+		return nil, err
 	}
 	var locks []LockInfo
 	for recs, err := range storeio.ListPages(ctx, c.store.List, core.ListQuery{Prefix: keyspace.LockPrefix, Limit: storeio.PageSize}) {
@@ -42,14 +47,19 @@ func (c *Client) Locks(ctx context.Context) ([]LockInfo, error) {
 				return nil, fmt.Errorf("cannot read lock record %s: %w", recs[i].Key, err)
 			}
 			name := strings.TrimPrefix(recs[i].Key, keyspace.LockPrefix)
-			free := lock.Claim == "" || liveness(step.ClaimOwner(lock.Claim)) == step.Dead
+			session := step.ClaimOwner(lock.Claim)
+			free := lock.Claim == "" || liveness(session) == step.Dead
+			if lock.Lease != 0 {
+				session = ""
+				free = !lock.LeaseMayLast(clock.FromTime(now))
+			}
 			if free || !authz.Of(ctx).AllowsName(admintype.RoleViewer, name) {
 				continue
 			}
 			locks = append(locks, LockInfo{
 				Name:    name,
 				Pod:     lock.Pod,
-				Session: step.ClaimOwner(lock.Claim),
+				Session: session,
 				Token:   lock.Token,
 				Since:   lock.Since.Time(),
 			})

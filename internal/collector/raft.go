@@ -32,7 +32,7 @@ func (g *raftGauges) describe(c chan<- *prometheus.Desc) {
 }
 
 func (g *raftGauges) collect(ctx context.Context, store core.Store, c chan<- prometheus.Metric) {
-	reporter, ok := store.(core.MemberReporter)
+	reporter, ok := core.As[core.MemberReporter](store)
 	if !ok {
 		return
 	}

@@ -11,7 +11,7 @@ func AfterCompletion(job *core.Job) bool { return job.Schedule.CompletionInterva
 
 // AwaitsCompletion reports whether the job's next fire time is unknown until its active run ends.
 func AwaitsCompletion(j *core.JobStatus) bool {
-	enabled := j.Problem == "" && j.Paused == nil && !j.Finished && !j.Deleted
+	enabled := j.Problem == "" && j.Paused == nil && !j.ScheduleEnded() && !j.Deleted
 	return enabled && AfterCompletion(&j.Job) && j.Next.IsZero()
 }
 

@@ -33,7 +33,7 @@ func TaskStateText(j *core.JobStatus, now time.Time) string {
 // finished or the outcome is unknown.
 func TaskOutcome(j *core.JobStatus) *core.Outcome {
 	switch {
-	case !j.Finished || len(j.Pending) > 0:
+	case !j.Finished:
 		return nil
 	case len(j.Recent) > 0:
 		return &j.Recent[0]

@@ -69,7 +69,7 @@ func (c *Cluster) ProblemsOf(j *core.JobStatus) []Problem {
 
 func (c *Cluster) problemsOfTask(j *core.JobStatus) []Problem {
 	found := slices.DeleteFunc(c.TaskProblems(), func(p Problem) bool {
-		shared := p.Subject == TasksName(j) && (!j.Finished || len(j.Pending) > 0)
+		shared := p.Subject == TasksName(j) && !j.Finished
 		if p.Kind == TasksFailing && p.Task.Group != j.Group && c.latestFailure(j) == nil { // the remedy is for another group
 			return true
 		}

@@ -161,7 +161,7 @@ func (x *Judge) silence(j *core.JobStatus, others []Problem) *Problem {
 		remedy := Advise("correct the label, for example ", withLabel(j.ID, core.LabelSuccessWithin+"=25h"))
 		return &Problem{Kind: JobSilent, Severity: Severe, Cause: err.Error(), Remedy: remedy}
 	}
-	if limit == 0 || j.Finished || j.SuccessTimer.IsZero() || x.timeSince(j.SuccessTimer, &j.Job) <= limit {
+	if limit == 0 || j.ScheduleEnded() || j.SuccessTimer.IsZero() || x.timeSince(j.SuccessTimer, &j.Job) <= limit {
 		return nil
 	}
 

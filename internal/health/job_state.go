@@ -137,7 +137,7 @@ func (x *Judge) activity(j *core.JobStatus, l *Health) {
 		*l = l.showing(StateSkipping, skips)
 	case slices.ContainsFunc(j.Pending, func(r core.RunStatus) bool { return countsAsRunning(j, &r) }):
 		l.State = StateRunning
-	case j.Finished && len(j.Pending) == 0:
+	case j.Finished:
 		l.State = StateFinished
 	}
 }

@@ -34,7 +34,7 @@ type Check func(context.Context) ([]core.Finding, error)
 
 // CheckOf returns the store's own check, or one without findings.
 func CheckOf(store core.Store) Check {
-	if checker, ok := store.(core.Checker); ok {
+	if checker, ok := core.As[core.Checker](store); ok {
 		return checker.Check
 	}
 	return func(context.Context) ([]core.Finding, error) { return nil, nil }
@@ -52,7 +52,7 @@ func ReadFindings(ctx context.Context, s StoreSource, check Check) ([]core.Findi
 
 // ReadRollback returns the result of [core.RollbackReporter], if the store implements it.
 func ReadRollback(ctx context.Context, store core.Store) (string, error) {
-	if reporter, ok := store.(core.RollbackReporter); ok {
+	if reporter, ok := core.As[core.RollbackReporter](store); ok {
 		return reporter.Rollback(ctx)
 	}
 	return "", nil

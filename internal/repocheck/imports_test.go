@@ -122,7 +122,7 @@ func rules() []rule {
 		{dir: watch, own: []string{"core", health}},
 		{
 			dir: "notify", own: []string{ctxtime, "core", textutil, explain, health, httponce, lazymap, secretref, textfile, jobfield}, external: []string{yaml, "github.com/wneessen/go-mail"},
-			tests: []string{"backend/raft", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
+			tests: []string{"backend/raft", "transfer", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl"},
 		},
 		{dir: "transfer", own: []string{"core"}, external: []string{"github.com/klauspost/compress"}, tests: []string{"internal/base/requestkey"}},
 		{dir: "tracing", own: []string{"core", textutil, jobfield}, external: []string{otel}, tests: []string{"belfrytest", "metrics", "web"}},
@@ -160,7 +160,7 @@ func rules() []rule {
 			dir: "cli", own: []string{anything}, external: []string{"github.com/urfave/cli/v2", yaml, "golang.org/x/term", runewidth, otel},
 			tests: []string{"github.com/rogpeppe/go-internal", "google.golang.org/grpc", otlp, protobuf},
 		},
-		{dir: "cli/belfry", own: []string{"backend/all", "backend/redis", "cli", membudget}},
+		{dir: "cli/belfry", own: []string{"core", "backend/all", "backend/redis", "cli", membudget}},
 		{dir: "bench", own: []string{anything}, external: []string{goRedis, etcd, zap}},
 		{dir: "bench/figure", own: []string{"core"}},
 		{dir: "internal/benchreport", own: []string{"bench/figure"}},
@@ -266,7 +266,8 @@ func TestImportTableIsNotStale(t *testing.T) {
 	}
 	for _, r := range rules() {
 		for _, own := range r.own {
-			if own != anything && !slices.Contains(used[r.dir], module+"/"+own) {
+			imported := func(p string) bool { return p == module+"/"+own || own == "core" && under(p, module+"/core") }
+			if own != anything && !slices.ContainsFunc(used[r.dir], imported) {
 				t.Errorf("%s no longer imports %s; remove it from the import table", r.dir, own)
 			}
 		}
@@ -376,7 +377,7 @@ func coreLayers() []string {
 		"storeio", "records", "fleet", "duty", // store access
 		"admission", "slots", // decides from the heartbeats, without I/O
 		"eventloop", "report", "runnable", "failover", "finder", "feed", "liveoutput", "runner", "outbox", "pod", // a pod and its parts
-		"taskindex", "authz", "audit", "census", "request", "migrate", // the work of clients
+		"taskindex", "authz", "audit", "census", "request", "lock", "migrate", // the work of clients
 		"core", "admin", "clustertest",
 	}
 }

@@ -36,7 +36,7 @@ func (f *Facts) explainBetweenFires(e *Explanation) {
 	switch {
 	case f.job.Paused != nil && !f.fire.Before(f.job.Paused.Since):
 		f.explainPause(e)
-	case f.fire.After(f.now) && f.job.Finished:
+	case f.fire.After(f.now) && f.job.ScheduleEnded():
 		f.explainIdle(e)
 	case f.fire.After(f.now): // explainInterval adds the only fire time that is known
 	case f.activityAt() != "":

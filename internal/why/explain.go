@@ -151,7 +151,7 @@ func (f *Facts) Explain() *Explanation {
 		e.Verdict = verdictUnknown
 	case f.job.Paused != nil && !f.fire.Before(f.job.Paused.Since):
 		f.explainPause(e)
-	case f.fire.After(f.now) && f.job.Finished:
+	case f.fire.After(f.now) && f.job.ScheduleEnded():
 		f.explainIdle(e)
 	case f.fire.After(f.now), !f.job.Next.IsZero() && !f.fire.Before(f.job.Next):
 		f.explainPods(e)
@@ -193,7 +193,7 @@ func (f *Facts) explainIdle(e *Explanation) {
 	case f.job.Schedule == core.Manual():
 		e.Verdict = verdictNone
 		e.advise("job", "the job has no schedule; ", health.StartHere(f.job.ID))
-	case f.job.MaxRuns > 0 && f.job.Finished:
+	case f.job.MaxRuns > 0 && f.job.ScheduleEnded():
 		e.Verdict = verdictFinished
 		e.add("job", "the job has reached its max_runs limit of %d", f.job.MaxRuns)
 	default:

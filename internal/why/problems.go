@@ -12,7 +12,7 @@ func (f *Facts) readHealth(ctx context.Context, s Source) error {
 	if err != nil {
 		return err
 	}
-	needsPod := !f.job.Finished || len(f.job.Pending) > 0
+	needsPod := !f.job.Finished
 	if needsPod && health.UnservedJob(cluster.Pods, &f.job.Job, cluster.Now).Exists() {
 		// The store may have stopped the pods. The explanation is useful even if this check fails.
 		cluster.Store, _ = health.ReadStore(ctx, s, health.CheckOf(s.Store()))

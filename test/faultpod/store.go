@@ -33,7 +33,7 @@ func newFaultyStore(store core.Store, f *faults) *faultyStore {
 		faultstore.Rule{Methods: reads, After: f.maybeDrop(errResponseLost)},
 		faultstore.Rule{Methods: faultstore.SessionWrites, After: f.maybeDrop(errWriteUncertain)},
 	)
-	s := &faultyStore{baseStore{wrapped}, wrapped, wrapped.(core.Adopter)} //nolint:forcetypeassert // every built-in store is an Adopter
+	s := &faultyStore{baseStore{faultstore.Bare(wrapped)}, wrapped, wrapped.(core.Adopter)} //nolint:forcetypeassert // every built-in store is an Adopter
 	if _, native := store.(*etcd.Store); !native {
 		s.Locker = &core.RecordLocker{Records: wrapped}
 	}

@@ -42,7 +42,7 @@ type conn struct {
 // hold for a store without them.
 func newConn(store core.Store, total *traffic) *conn {
 	c := &conn{total: total}
-	c.Store = faultstore.Wrap(struct{ core.Store }{store},
+	c.Store = faultstore.Wrap(faultstore.Bare(store),
 		faultstore.Rule{Methods: faultstore.Requests &^ faultstore.Log, Before: c.send, After: c.countReply},
 		faultstore.Rule{Methods: faultstore.Apply, While: &c.noRoster, If: writesRoster, Refuse: core.ErrFull},
 		faultstore.Rule{Methods: faultstore.Apply, If: writesRoster, After: c.countRoster},

@@ -79,12 +79,12 @@ func runAdopt(env *cmdutil.Env, c *cli.Context) error {
 		return err
 	}
 	defer store.Close() //nolint:errcheck // no writes are pending
-	adopter, ok := store.(core.Adopter)
+	adopter, ok := core.As[core.Adopter](store)
 	if !ok {
 		return errors.New("this backend does not support \"belfry adopt\"; restart the pods instead")
 	}
 	var result adoption
-	if reporter, ok := store.(core.RollbackReporter); ok && !c.Bool("force") {
+	if reporter, ok := core.As[core.RollbackReporter](store); ok && !c.Bool("force") {
 		if result.Rollback, err = awaitRollback(ctx, reporter, min(reportDelay, c.Duration(cmdutil.FlagWait)/2)); err != nil {
 			return err
 		}

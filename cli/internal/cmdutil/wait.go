@@ -101,8 +101,6 @@ func (w *waitContext) explain(err error) error {
 }
 
 // A watchedStore reports each call of a client to the [waitContext] of that call, if there is one.
-// Only the Scheduler sees the wrapper. Commands keep the original store for optional interfaces such
-// as [core.Checker].
 type watchedStore struct{ core.Store }
 
 func watched[Q, R any](ctx context.Context, q Q, call func(context.Context, Q) (R, error)) (r R, err error) {
@@ -151,7 +149,7 @@ func (s watchedStore) Sessions(ctx context.Context) ([]core.Session, error) {
 
 // CountDue implements [core.DueCounter].
 func (s watchedStore) CountDue(ctx context.Context, q core.DueQuery) (int, error) {
-	counter, ok := s.Store.(core.DueCounter)
+	counter, ok := core.As[core.DueCounter](s.Store)
 	if !ok {
 		return 0, errors.ErrUnsupported
 	}
@@ -160,7 +158,7 @@ func (s watchedStore) CountDue(ctx context.Context, q core.DueQuery) (int, error
 
 // RewriteIncidents implements [core.IncidentRewriter].
 func (s watchedStore) RewriteIncidents(ctx context.Context, entries []core.Entry) error {
-	rewriter, ok := s.Store.(core.IncidentRewriter)
+	rewriter, ok := core.As[core.IncidentRewriter](s.Store)
 	if !ok {
 		return errors.ErrUnsupported
 	}
@@ -172,7 +170,7 @@ func (s watchedStore) RewriteIncidents(ctx context.Context, entries []core.Entry
 
 // Space implements [core.SpaceReporter]. It returns the zero Space if the store cannot report its space.
 func (s watchedStore) Space(ctx context.Context) (core.Space, error) {
-	reporter, ok := s.Store.(core.SpaceReporter)
+	reporter, ok := core.As[core.SpaceReporter](s.Store)
 	if !ok {
 		return core.Space{}, nil
 	}
@@ -181,7 +179,7 @@ func (s watchedStore) Space(ctx context.Context) (core.Space, error) {
 
 // SampleDue implements [core.DueSampler].
 func (s watchedStore) SampleDue(ctx context.Context, q core.DueQuery) ([]core.Record, error) {
-	sampler, ok := s.Store.(core.DueSampler)
+	sampler, ok := core.As[core.DueSampler](s.Store)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}

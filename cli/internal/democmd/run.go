@@ -220,7 +220,7 @@ func (d *demo) awaitEnd(ctx context.Context, jobs []core.Job, w execlog.Window) 
 	for {
 		left = slices.DeleteFunc(left, func(j core.Job) bool {
 			status, err := d.pods[0].Job(ctx, j.ID)
-			return err == nil && status.Finished && len(status.Pending) == 0
+			return err == nil && status.Finished
 		})
 		if len(left) == 0 {
 			return nil

@@ -99,7 +99,7 @@ func (w Window) start(j *core.Job, status *core.JobStatus, index int) (time.Time
 		}
 	case start.IsZero():
 		err := fmt.Errorf("job %s should fire at %s, but the store shows no upcoming fire time for this job (job state: %s)", j.ID, explain.UTC(first), jobtext.NextFire(status))
-		if index == 0 && status.Finished {
+		if index == 0 && status.ScheduleEnded() {
 			err = &MissedWindowError{err}
 		}
 		return time.Time{}, err

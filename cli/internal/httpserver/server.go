@@ -117,7 +117,7 @@ func (w *Server) Start(s *core.Scheduler, store core.Store, log *slog.Logger) {
 	if w == nil {
 		return
 	}
-	if c, ok := store.(core.Checker); ok {
+	if c, ok := core.As[core.Checker](store); ok {
 		w.options.Check = c.Check
 	}
 	w.options.Logger = log

@@ -96,7 +96,7 @@ func NextFire(s *core.JobStatus) string {
 		return "paused"
 	case s.Paused != nil:
 		return "paused until " + explain.UTC(s.Paused.Until)
-	case s.Finished:
+	case s.ScheduleEnded():
 		return "finished"
 	case explain.AwaitsCompletion(s):
 		return AfterCurrentRun

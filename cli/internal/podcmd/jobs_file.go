@@ -195,7 +195,8 @@ func (plan *podPlan) importJobsWithRetry(ctx context.Context, s *core.Scheduler)
 			plan.options.Logger.Error(problemImport, slog.Any("error", err))
 			return last, nil
 		}
-		if err == nil || errors.Is(err, core.ErrInvalid) || errors.Is(err, core.ErrEpoch) || errors.Is(err, core.ErrFormat) || cmdutil.IsType[*cmdutil.UsageError](err) {
+		refused := errors.Is(err, core.ErrInvalid) || errors.Is(err, core.ErrEpoch) || errors.Is(err, core.ErrFormat) || errors.Is(err, core.ErrConflict)
+		if err == nil || refused || cmdutil.IsType[*cmdutil.UsageError](err) {
 			return last, err
 		}
 		if attempt == 1 {

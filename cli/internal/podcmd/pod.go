@@ -142,6 +142,7 @@ func runPod(env *cmdutil.Env, c *cli.Context) error {
 		return errors.Join(err, store.Close())
 	}
 	env.OnPod(s)
+	s.Internals().PortablePayloads = true
 	admin.New(s).ReportProblems(plan.problems.texts)
 	registerHandlers(env, s, plan, writer, c.Done())
 	if err := plan.registerNotifier(store, s); err != nil {

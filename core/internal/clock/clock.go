@@ -43,7 +43,7 @@ func (r *Reading) Skew() Micros { return FromTime(r.Wall) - r.Store }
 
 // Since returns the time that has passed since an earlier reading, by the clock that has advanced further.
 // The monotonic clock alone is not enough, because it stops while the machine is suspended.
-func (r *Reading) Since(earlier Reading) time.Duration {
+func (r Reading) Since(earlier Reading) time.Duration {
 	return max(r.Mono-earlier.Mono, r.Wall.Sub(earlier.Wall))
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/step"
+	"github.com/belfry-io/belfry/core/storetype"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
 )
 
@@ -96,7 +97,7 @@ func (m *Monitor) probe(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, m.config.Timeout)
 	defer cancel()
 	stamp, err := m.config.Client.SendEmpty(ctx)
-	if store, ok := m.config.Client.Store.(adopter); ok && m.config.Adopt && errors.Is(err, errs.ErrEpoch) {
+	if store, ok := storetype.As[adopter](m.config.Client.Store); ok && m.config.Adopt && errors.Is(err, errs.ErrEpoch) {
 		m.adopt(ctx, store, err.Error())
 		stamp, err = m.config.Client.SendEmpty(ctx)
 	}

@@ -114,10 +114,13 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 	})
 }
 
-// lockInUse reports whether a live pod holds the lock or is about to acquire it.
+// lockInUse reports whether the lock has a live holder, or is about to be acquired.
 func lockInUse(lock *records.Lock, sessions *sessionWatch, now clock.Micros) bool {
 	if lock.Claim == "" {
 		return now < lock.Since+lockStay
+	}
+	if lock.Lease != 0 {
+		return lock.LeaseMayLast(now)
 	}
 	_, live := sessions.pod(step.ClaimOwner(lock.Claim))
 	return live

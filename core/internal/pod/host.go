@@ -8,6 +8,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/duty"
 	"github.com/belfry-io/belfry/core/internal/fleet"
+	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/outbox"
 	"github.com/belfry-io/belfry/core/internal/report"
 )
@@ -23,6 +24,9 @@ type Host interface {
 
 	// Describe adds the host's part to a heartbeat.
 	Describe(info *fleet.Info)
+
+	// Declines reports whether the pod must leave a job to other pods. It must not block.
+	Declines(spec *jobdef.Spec) bool
 
 	// Changed receives the key of each change notification. It must not block.
 	Changed(key string)

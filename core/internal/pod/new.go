@@ -72,7 +72,15 @@ func connectReaders(pod *Pod, stripes int, handlers []string) {
 	opts := pod.opts
 	logger := cmp.Or(opts.Logger, slog.Default()).With(slog.String("pod", opts.Name))
 
-	pod.filter = runnable.New(runnable.Config{Name: opts.Name, Queues: opts.Queues, Labels: opts.Labels, Handlers: handlers, Client: pod.client, Logger: logger})
+	pod.filter = runnable.New(runnable.Config{
+		Name:     opts.Name,
+		Queues:   opts.Queues,
+		Labels:   opts.Labels,
+		Handlers: handlers,
+		Client:   pod.client,
+		Logger:   logger,
+		Declines: pod.host.Declines,
+	})
 	pod.store = failover.New(failover.Config{
 		Client:   pod.client,
 		Sessions: pod.sessions,

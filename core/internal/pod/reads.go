@@ -81,7 +81,7 @@ func (pod *Pod) noteChange(c storetype.Change) {
 	switch {
 	case c.Key == keyspace.MetaKey, c.Key == keyspace.MaintenanceKey, c.Key == keyspace.OverridesKey:
 		pod.filter.Invalidate()
-	case strings.HasPrefix(c.Key, keyspace.AuditPrefix): // an audit entry makes no job due
+	case strings.HasPrefix(c.Key, keyspace.AuditPrefix), strings.HasPrefix(c.Key, keyspace.LockPrefix): // makes no job due
 	default:
 		pod.finder.EndIdle(pod.clock.Now())
 		if pod.inbox.hints.Len() < maxHints {

@@ -59,7 +59,7 @@ type readCounts struct {
 // for a store that has to read entries in order to count them.
 func countReads(store core.Store) (core.Store, *readCounts) {
 	n := new(readCounts)
-	return faultstore.Wrap(struct{ core.Store }{store},
+	return faultstore.Wrap(faultstore.Bare(store),
 		faultstore.Rule{Methods: faultstore.Get, Before: func(call *faultstore.Call) { n.keys.Add(int64(len(call.Keys))) }},
 		faultstore.Rule{Methods: faultstore.Due, Count: &n.dues, After: func(call *faultstore.Call) {
 			n.pages.Add(int64(min(len(call.Records), 1)))

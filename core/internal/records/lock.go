@@ -3,6 +3,7 @@ package records
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
@@ -19,10 +20,99 @@ type Lock struct {
 	Token  uint64       `json:"t"`
 	Since  clock.Micros `json:"at,omitempty"` // when the lock was acquired, or when it arrived from another store
 
+	// The holder is alive as long as the session in its Claim, unless it has a Lease. It then has to
+	// change Renewed within that time.
+	SessionTTL clock.Micros `json:"ttl,omitempty"`
+	Lease      clock.Micros `json:"lease,omitempty"`
+	Renewed    clock.Micros `json:"renewed,omitempty"`
+
+	// Queue has the IDs of the waiting callers, oldest first. It provides only fairness, so a writer may
+	// drop it. Freed is when the lock became free while it had a queue.
+	Queue []string     `json:"queue,omitempty"`
+	Freed clock.Micros `json:"freed,omitempty"`
+
+	// Rests is set only in the lock without a name. It maps the key of another lock to a time before which
+	// nobody acquires that lock, so that a slow caller can join its queue.
+	Rests map[string]clock.Micros `json:"rests,omitempty"`
+
 	// During a migration, the lock is in one of the two stores at a time (R33).
 	Away  clock.Micros `json:"away,omitempty"`  // ID of the move that took the lock to the other store
 	Turn  uint64       `json:"turn,omitempty"`  // increases with each handover
 	Yield clock.Micros `json:"yield,omitempty"` // the other store wants the lock, so nobody acquires it before this time
+}
+
+// leaseFormat is the format of a lock with a lease, whose holder version 0.6.0 would take for dead.
+const leaseFormat = 2
+
+// SetFormat sets the lowest format that describes the lock.
+func (lock *Lock) SetFormat() {
+	lock.Format = format.Version
+	if lock.Lease != 0 {
+		lock.Format = leaseFormat
+	}
+}
+
+// Free removes the holder.
+func (lock *Lock) Free(now clock.Micros) {
+	*lock = Lock{Token: lock.Token, Queue: lock.Queue, Away: lock.Away, Turn: lock.Turn, Yield: lock.Yield}
+	if len(lock.Queue) > 0 {
+		lock.Freed = now
+	}
+}
+
+// LeaseMayLast reports whether the lock has a lease that may still be valid. It relies on the store's
+// clock, so it allows for twice the lease's length.
+func (lock *Lock) LeaseMayLast(now clock.Micros) bool {
+	return lock.Lease != 0 && now < lock.Renewed+2*lock.Lease
+}
+
+const (
+	maxLockQueue = 1000         // keeps a lock within the size of a record
+	lockTurn     = clock.Second // how long a free lock is kept for each waiter
+	maxLockTurns = 3            // after as many turns, anyone may take a free lock
+)
+
+// Enqueue adds a waiter. It reports whether the queue has changed.
+func (lock *Lock) Enqueue(id string) bool {
+	if len(lock.Queue) >= maxLockQueue || slices.Contains(lock.Queue, id) {
+		return false
+	}
+	lock.Queue = append(lock.Queue, id)
+	return true
+}
+
+// Dequeue removes a waiter. It reports whether the queue has changed.
+func (lock *Lock) Dequeue(id string) bool {
+	i := slices.Index(lock.Queue, id)
+	if i >= 0 {
+		lock.Queue = slices.Delete(lock.Queue, i, i+1)
+	}
+	return i >= 0
+}
+
+// position returns the number of waiters ahead of a caller, which need not be in the queue.
+func (lock *Lock) position(id string) int {
+	if i := slices.Index(lock.Queue, id); i >= 0 {
+		return i
+	}
+	return len(lock.Queue)
+}
+
+// IsTurnOf reports whether a caller may take the free lock, because those ahead have had their turns.
+func (lock *Lock) IsTurnOf(id string, now clock.Micros) bool {
+	wait := clock.Micros(min(lock.position(id), maxLockTurns)) * lockTurn
+	clockSetBack := now < lock.Freed-lockTurn
+	return wait == 0 || now >= lock.Freed+wait || clockSetBack
+}
+
+// QueueAfter returns the queue that remains when a caller takes the lock. It omits the waiters that have
+// missed their turns at a free lock, and those that are alive queue up again.
+func (lock *Lock) QueueAfter(id string) []string {
+	rest := lock.Queue
+	if lock.Claim == "" {
+		rest = rest[lock.position(id):]
+	}
+	return slices.DeleteFunc(slices.Clone(rest), func(other string) bool { return other == id })
 }
 
 // IsAway reports whether the lock may be held through another store.
@@ -43,7 +133,7 @@ func DecodeLock(state []byte) (Lock, error) {
 	if err := json.Unmarshal(state, &lock); err != nil {
 		return Lock{}, fmt.Errorf("decode lock: %w", err)
 	}
-	if lock.Format > format.Version {
+	if lock.Format > leaseFormat {
 		return Lock{}, fmt.Errorf("decode lock: %w", errs.ErrFormat)
 	}
 	return lock, nil

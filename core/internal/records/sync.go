@@ -16,7 +16,9 @@ import (
 	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/meta"
+	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
+	"github.com/belfry-io/belfry/core/jobtype"
 	"github.com/belfry-io/belfry/core/storetype"
 )
 
@@ -54,6 +56,19 @@ type Sync struct {
 	Early      bool         `json:"early,omitempty"`   // an attempt began before all jobs had arrived from a migration (R33)
 	Announced  bool         `json:"live,omitempty"`    // a pod has published Current in its heartbeat
 
+	// Release identifies the program that has declared Current. Mixed is true while some jobs may still
+	// have the definitions of another program.
+	Release string `json:"release,omitempty"`
+	Mixed   bool   `json:"mixed,omitempty"`
+
+	// Pauses holds the pauses of removed jobs, which apply again if a rollback declares those jobs.
+	Pauses map[string]jobtype.Paused `json:"pauses,omitempty"`
+
+	// Renamed maps new job IDs to former IDs, so that a rollback can undo the renaming. Inherited holds,
+	// by new ID, the state of a job whose former ID may already be deleted.
+	Renamed   map[string]string            `json:"renamed,omitempty"`
+	Inherited map[string]*step.Inheritance `json:"inherited,omitempty"`
+
 	// RepeatAt is the time at which Current must be applied once more. It is set if Current
 	// replaced a declaration whose writes may still have been in flight.
 	RepeatAt clock.Micros `json:"repeat,omitempty"`
@@ -74,18 +89,20 @@ func (r *Sync) NextRank(now clock.Micros) clock.Micros {
 }
 
 // Begin records the start of an attempt to apply the given declaration.
-func (r *Sync) Begin(hash string, rank, now clock.Micros) {
+func (r *Sync) Begin(hash, release string, rank, now clock.Micros) {
 	if r.Current != hash {
 		writesInFlight := !r.Done || r.RepeatAt != 0 || now-r.At < clock.FromDuration(syncStaleReads)
 		if r.Current != "" && writesInFlight {
 			r.RepeatAt = now + clock.FromDuration(SyncRollbackDelay)
 		}
+		r.Mixed = r.Mixed || r.Current != "" && r.Release != release
 		r.Current = hash
 		r.Announced = false
 		r.Generation++
 	} else if r.RepeatAt <= now {
 		r.RepeatAt = 0
 	}
+	r.Release = release
 	r.At = now
 	r.Done = false
 	r.SetRank(hash, rank)
@@ -148,4 +165,30 @@ func UpdateSync(ctx context.Context, client *storeio.Client, name string, change
 			return &storetype.Op{New: storetype.Record{State: format.MarshalPlain(r)}}, nil
 		},
 	})
+}
+
+// MayHaveJobsOfOthers reports whether the set's jobs may have been declared by another program than the
+// one with the given declaration and release.
+func (r *Sync) MayHaveJobsOfOthers(hash, release string) bool {
+	return r.Mixed || r.Current != "" && r.Current != hash && r.Release != release
+}
+
+// maxPausesSize is the part of a set's record that the pauses may use, in bytes.
+const maxPausesSize = 16 << 10
+
+// RememberPauses adds pauses. If they do not all fit, it drops the oldest, and returns the IDs of those.
+func (r *Sync) RememberPauses(pauses map[string]jobtype.Paused) (dropped []string) {
+	all := map[string]jobtype.Paused{}
+	maps.Copy(all, r.Pauses)
+	maps.Copy(all, pauses)
+	newestFirst := func(a, b string) int { return cmp.Or(all[b].Since.Compare(all[a].Since), cmp.Compare(a, b)) }
+	size := 0
+	for _, id := range slices.SortedFunc(maps.Keys(all), newestFirst) {
+		if size += len(format.MarshalPlain([]any{id, all[id]})); size > maxPausesSize {
+			delete(all, id)
+			dropped = append(dropped, id)
+		}
+	}
+	r.Pauses = all
+	return dropped
 }

@@ -84,12 +84,3 @@ type OlderPodsError string
 func (e OlderPodsError) Error() string { return string(e) }
 
 func (OlderPodsError) Unwrap() error { return errs.ErrConflict }
-
-// Server returns the name of the store server that the pod is using. It returns "" if the pod is
-// not running or the server is unknown.
-func (c *Client) Server() string {
-	if pod := c.Pod.Load(); pod != nil {
-		return pod.Status().Store.Server()
-	}
-	return ""
-}

@@ -95,7 +95,7 @@ func (c *Client) QueueNames(ctx context.Context) ([]string, []*fleet.Peer, error
 // Space reports how full the store is. It returns the zero Space if the store is not a
 // [storetype.SpaceReporter].
 func (c *Client) Space(ctx context.Context) (storetype.Space, error) {
-	reporter, ok := c.store.(storetype.SpaceReporter)
+	reporter, ok := storetype.As[storetype.SpaceReporter](c.store)
 	if !ok {
 		return storetype.Space{}, nil
 	}

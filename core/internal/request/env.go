@@ -20,6 +20,16 @@ func (c *Client) Env(ctx context.Context) (server string, env step.Env, err erro
 	return stamp.Server, env, err
 }
 
+// RecentEnv is like [Client.Env], but needs no call of the store after a recent response.
+func (c *Client) RecentEnv(ctx context.Context) (server string, env step.Env, err error) {
+	stamp := c.client.RecentStamp()
+	if epoch := c.Epoch(); stamp == nil || epoch != "" && epoch != stamp.Epoch {
+		return c.Env(ctx)
+	}
+	env, err = c.envAt(ctx, stamp)
+	return stamp.Server, env, err
+}
+
 // envAt returns a client's environment for the server and epoch in stamp.
 func (c *Client) envAt(ctx context.Context, stamp *storeio.Stamp) (step.Env, error) {
 	if !stamp.HasClock && c.Pod.Load() == nil {

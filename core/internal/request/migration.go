@@ -17,8 +17,8 @@ var errNotArrived = fmt.Errorf("%w, so the job cannot be used in this backend ye
 func (req *Request) checkMove(move *meta.Move) error {
 	absent := req.rec.Version == 0 || req.seal != nil
 	isPut := req.MakeEvent == nil && req.Events[0].Type == step.EventPut
-	// The arriving task would overwrite a debounced one, so that request needs the record.
-	creates := req.Creates || isPut && !req.Events[0].Debounces()
+	// The arriving task would overwrite its replacement, so that request needs the record.
+	creates := req.Creates || isPut && !req.Events[0].ReplacesTask()
 	switch {
 	case absent && move.Outgoing(), req.seal != nil && req.seal.Move > move.IDOrZero():
 		return move.MigratedError()

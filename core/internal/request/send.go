@@ -153,17 +153,7 @@ func (req *Request) probablyNew() bool {
 // createUnread tries to create a job without reading its record first. If the record exists, the
 // store rejects the write, and the request stays unfinished.
 func (c *Client) createUnread(ctx context.Context, req *Request, stripes int) error {
-	stamp := c.client.RecentStamp()
-	epoch := c.Epoch()
-	otherEpoch := stamp != nil && epoch != "" && epoch != stamp.Epoch
-	if stamp == nil || otherEpoch {
-		var err error
-		stamp, err = c.client.Ping(ctx)
-		if err != nil {
-			return req.Wrap(err)
-		}
-	}
-	env, err := c.envAt(ctx, stamp)
+	server, env, err := c.RecentEnv(ctx)
 	if err != nil {
 		return req.Wrap(err)
 	}
@@ -186,7 +176,7 @@ func (c *Client) createUnread(ctx context.Context, req *Request, stripes int) er
 	case err != nil:
 		return err
 	}
-	op.Server = stamp.Server
+	op.Server = server
 	return c.write(ctx, req, &op)
 }
 

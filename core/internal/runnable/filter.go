@@ -25,6 +25,7 @@ type Config struct {
 	Handlers []string // sorted
 	Client   *storeio.Client
 	Logger   *slog.Logger
+	Declines func(*jobdef.Spec) bool // the program leaves the job to other pods
 }
 
 // A Filter selects the jobs that one pod may run. It is safe for concurrent use, and lets no job pass
@@ -47,9 +48,10 @@ func New(config Config) *Filter {
 }
 
 // CanRun reports whether the pod has the handler, features, queue and labels that a job requires, and
-// whether the job is not on hold.
+// whether the job is neither on hold nor declined.
 func (f *Filter) CanRun(spec *jobdef.Spec) bool {
-	return f.Supports(spec.QueueName(), spec.QualifiedHandler()) && !f.HoldsBack(spec) && spec.MatchesPod(f.config.Labels)
+	return f.Supports(spec.QueueName(), spec.QualifiedHandler()) && !f.HoldsBack(spec) &&
+		spec.MatchesPod(f.config.Labels) && !f.config.Declines(spec)
 }
 
 // Supports reports whether the pod serves the queue and has the handler.

@@ -73,11 +73,11 @@ func (s *stepper) editChain() *ChainState {
 
 // addToOutbox adds an outbox entry if the outcome triggers downstream jobs. If ended corrects an
 // earlier outcome, corrects is the kind of that outcome; otherwise it is 0. A run that was never
-// claimed triggers nothing.
+// claimed triggers nothing, unless it has missed its deadline.
 func (s *stepper) addToOutbox(ended *EndedRun, corrects jobtype.OutcomeKind) {
 	mayHaveLinks := s.spec.HasDownstream() || ended.Run.Retired != nil
 	neverClaimed := ended.Session == "" && len(ended.Run.PastAttempts) == 0
-	if !mayHaveLinks || neverClaimed {
+	if !mayHaveLinks || neverClaimed && ended.Kind != jobtype.TimedOut {
 		return
 	}
 

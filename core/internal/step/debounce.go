@@ -43,10 +43,7 @@ func (s *stepper) debounce(event *Event) bool {
 	job.Schedule = jobtype.Schedule(schedule.At(s.effects.Fire.Time()))
 
 	s.effects.Replaced = waits
-	s.state.Checkpoint = nil // it belongs to an earlier payload
-	s.state.RemoveAt = 0     // the record may be the marker of a discarded task
-	next := jobdef.NewSpec(job, s.nextRev())
-	next.Expires = true
+	next := s.replacementOf(&job)
 	next.DebouncedSince = since
 	next.KeyFire = s.debouncedKeyFire(next)
 	return s.define(next, event)

@@ -83,7 +83,7 @@ func (s *stepper) tombstoneExpiry() clock.Micros {
 // The result does not apply to a deletion, whose own tombstone can be removed at once.
 func RequestLifetime(spec *jobdef.Spec, request *Event) time.Duration {
 	switch {
-	case request.Debounces(): // the next call can replace the task's retention with the shortest one
+	case request.ReplacesTask(): // the next call can replace the task's retention with the shortest one
 		return jobdef.MinRetention.Duration()
 	case spec.OneOff() != 0:
 		return min(spec.KeptFor(), tombstoneRetention).Duration()

@@ -40,6 +40,9 @@ func (s *stepper) put(event *Event) bool {
 	j.Schedule = jobtype.Schedule(j.FireSchedule().Kept())
 
 	if exists {
+		if event.ReuseID && len(s.state.Runs) == 0 && !s.state.AwaitsRun(s.spec) {
+			return s.define(s.replacementOf(&j), event)
+		}
 		if event.Create {
 			s.effects.Err = errs.ErrExists
 			return true
@@ -122,6 +125,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 		s.resetCounters()
 		s.awaitMigration(event)
 		s.restoreProgress(next, event.Source.Progress)
+		from = s.inherit(next, event.Source.Inherited, from)
 	case !rescheduled: // the live runs continue under the new definition
 	case s.spec.OneOff() != 0 || next.OneOff() != 0:
 		s.retire("rescheduled", func(r *Run) bool { return !r.Manual() || event.Task })

@@ -72,6 +72,7 @@ type Event struct {
 	Ack      *DeliveryAck
 	Job      *jobdef.Job // EventPut: the new definition
 	Create   bool        // EventPut: fail if the job already exists
+	ReuseID  bool        // EventPut: despite Create, replace a task that has finished
 	UniqueID bool        // EventPut: the ID was generated, so no other store has it
 	Once     bool        // EventPut: run the job once, immediately, ignoring its schedule
 	Task     bool        // EventPut: move a past fire time to the present; EventDelete: also cancel the running attempt
@@ -85,6 +86,9 @@ type Event struct {
 
 // Debounces reports whether the event puts a debounced task.
 func (e *Event) Debounces() bool { return e.Debounce != Debounce{} }
+
+// ReplacesTask reports whether the event enqueues a task even though a finished one has its ID.
+func (e *Event) ReplacesTask() bool { return e.ReuseID || e.Debounces() }
 
 // RunResult describes how an attempt ended. Events that only refer to a claim, such as a renewal,
 // set just the Claim field.
@@ -137,6 +141,7 @@ type PutSource struct {
 	RemovedAt clock.Micros      // becomes jobdef.Spec.RemovedAt
 	Past      bool              // store a one-off job as finished if its time has passed
 	Progress  *jobtype.Progress // initial progress; used only if the put creates the job
+	Inherited *Inheritance      // from the job with the former ID; used only if the put creates the job
 	Paused    *jobtype.Paused   // if not nil, pause the job
 }
 

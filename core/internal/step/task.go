@@ -15,6 +15,16 @@ func (s *stepper) taskFire(at clock.Micros) clock.Micros {
 	return max(at, s.env.Now-s.env.Now%clock.Millisecond, s.state.Last-s.state.Last%clock.Millisecond+clock.Millisecond)
 }
 
+// replacementOf returns the definition of a task that takes the place of the stored one, and discards what
+// belongs to the stored task.
+func (s *stepper) replacementOf(task *jobdef.Job) *jobdef.Spec {
+	s.state.Checkpoint = nil
+	s.state.RemoveAt = 0 // the record may be the marker of a discarded task
+	next := jobdef.NewSpec(*task, s.nextRev())
+	next.Expires = true
+	return next
+}
+
 // EndedInFailure reports whether the job has nothing left to run and its last run failed, timed
 // out, was lost or was missed.
 func (state *State) EndedInFailure() bool {

@@ -67,6 +67,14 @@ func (c *Client) RecentStamp() *Stamp {
 	return c.StampSince(c.Clock.Now().Mono - stampLifetime)
 }
 
+// RecentOrPing returns the stamp of a recent response, and asks the store if there is none.
+func (c *Client) RecentOrPing(ctx context.Context) (*Stamp, error) {
+	if stamp := c.RecentStamp(); stamp != nil {
+		return stamp, nil
+	}
+	return c.Ping(ctx)
+}
+
 // StampSince returns the stamp of the latest response, if its request was sent after the given
 // monotonic time. Otherwise it returns nil.
 func (c *Client) StampSince(mono time.Duration) *Stamp {

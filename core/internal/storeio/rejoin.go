@@ -7,6 +7,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/errs"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/storetype"
 )
 
 // A knownEpoch is the epoch in which the store last accepted a Scheduler.
@@ -29,7 +30,7 @@ func (c *Client) SendEmpty(ctx context.Context) (*Stamp, error) {
 	if errors.Is(err, errs.ErrEpoch) { // after an adoption, the store rejects the old epoch once
 		_, stamp, err = c.send(ctx, nil)
 	}
-	if store, ok := c.Store.(rejoiner); ok && errors.Is(err, errs.ErrEpoch) && c.restoredSinceEpoch(ctx) {
+	if store, ok := storetype.As[rejoiner](c.Store); ok && errors.Is(err, errs.ErrEpoch) && c.restoredSinceEpoch(ctx) {
 		store.Rejoin()
 		_, stamp, err = c.send(ctx, nil)
 	}

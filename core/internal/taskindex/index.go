@@ -36,7 +36,7 @@ func Open(ctx context.Context, client *storeio.Client, now clock.Micros) (*Index
 		return nil, err
 	}
 	x := &Index{client: client, now: now, stripes: keyspace.AllStripes(n)}
-	x.counter, _ = client.Store.(fastCounter)
+	x.counter, _ = storetype.As[fastCounter](client.Store)
 	return x, nil
 }
 
@@ -61,7 +61,7 @@ func (x *Index) count(ctx context.Context, q storetype.DueQuery) (int, bool, err
 
 // sample returns the store's own sample of a range, or errors.ErrUnsupported.
 func (x *Index) sample(ctx context.Context, q storetype.DueQuery, limit int) ([]storetype.Record, error) {
-	store, ok := x.client.Store.(sampler)
+	store, ok := storetype.As[sampler](x.client.Store)
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}

@@ -88,7 +88,10 @@ func (c *Errors) Within(field string, value, low, high int) {
 
 // Between checks that a duration is in the range from low to high, inclusive.
 func (c *Errors) Between(field string, d, low, high time.Duration) {
-	if d < low || d > high {
+	switch {
+	case 0 < d && d < time.Millisecond:
+		c.Field(field, fmt.Sprintf("%v is less than a millisecond", d), "add a unit, as in 30s, or 30*time.Second in Go")
+	case d < low || d > high:
 		c.Field(field, fmt.Sprintf("%v is out of range", d), fmt.Sprintf("use %v to %v", low, high))
 	}
 }

@@ -12,12 +12,12 @@ func Sleep(ctx context.Context, d time.Duration) bool { return SleepOrWake(ctx, 
 
 // SleepOrWake is like [Sleep], but also returns when it receives from wake.
 func SleepOrWake(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
+	// Waiting for ctx itself would stop simulated time if ctx came from outside its synctest bubble.
+	limited, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
 	select {
-	case <-ctx.Done():
+	case <-limited.Done():
 	case <-wake:
-	case <-t.C:
 	}
 	return ctx.Err() == nil
 }

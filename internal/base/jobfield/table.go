@@ -77,7 +77,7 @@ var table = []Section{
 			Default: none,
 		},
 		{
-			Name: "on_failure", Of: Jobs, Label: "After a failure", Example: `["b","c c"]`, Needs: Nothing, RunWith: Copied,
+			Name: "on_failure", Of: Jobs | Tasks, Label: "After a failure", Example: `["b","c c"]`, Needs: Nothing, RunWith: Copied,
 			Help:    "The {ID} of each job to start after a run's last attempt fails, times out or is lost.",
 			Default: none,
 		},
@@ -249,6 +249,11 @@ var table = []Section{
 			Help:        "The {time} at which the task [ends unless it has succeeded](../guides/tasks.md#deadlines). It must be later than `at`.",
 			Default:     none,
 			FlagDetails: "Give an RFC 3339 timestamp, or an offset from now such as +2h.",
+		},
+		{
+			Name: "unique_while_unfinished", Of: Tasks, Label: "Unique while unfinished", Example: `true`, Needs: Nothing, RunWith: NotCopied,
+			Help:    "Treat the task as a duplicate [only while the stored task with its `id` is unfinished](../guides/tasks.md#unique-while-unfinished), and replace one that has succeeded or failed.",
+			Default: off,
 		},
 		{
 			Name: "debounce", Of: Tasks, Label: "Debounce", Example: `"30s"`, Needs: Nothing, RunWith: NotCopied,

@@ -102,11 +102,14 @@ func (d *Deadlines) ForListener() time.Duration {
 	return max(least, d.listener.Left())
 }
 
+// A CloseLimiter is a store whose Close method can take long.
+type CloseLimiter interface{ LimitClose(limit time.Duration) }
+
 // LimitClose tells a store how much time is left for its Close method. Only a store whose Close
 // waits for other processes needs to know. An extendable shutdown sets no limit, because other pods
 // may need the store to finish their runs.
 func (d *Deadlines) LimitClose(store any) {
-	if s, ok := store.(interface{ LimitClose(limit time.Duration) }); ok && !d.MayExtend() {
+	if s, ok := store.(CloseLimiter); ok && !d.MayExtend() {
 		s.LimitClose(d.store.Left())
 	}
 }

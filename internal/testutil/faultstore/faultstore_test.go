@@ -110,7 +110,7 @@ func TestNotificationsAreDelayedOrDropped(t *testing.T) {
 }
 
 func TestWrapKeepsTheOptionalInterfaces(t *testing.T) {
-	plain := struct{ core.Store }{memory.New()}
+	plain := Bare(memory.New())
 	for _, inner := range []core.Store{plain, memory.New(), etcdStore{}, raftStore{}, redisStore{}} {
 		if got, want := optional(Wrap(Wrap(inner))), optional(inner); got != want {
 			t.Errorf("the wrapper of %T has the interfaces %v, want %v", inner, got, want)

@@ -11,17 +11,17 @@ import (
 
 // Wrap returns a store that applies the rules to the calls of inner.
 //
-// The result has exactly the optional interfaces of inner, such as [core.DueCounter], because the
-// engine detects them with type assertions. Go cannot assemble a method set at run time, so Wrap
+// The result has exactly the optional interfaces of inner, such as [core.DueCounter].
+// Go cannot assemble a method set at run time, so Wrap
 // chooses from one type for each backend and one without optional interfaces. It panics if inner
-// has another combination. To hide the optional interfaces, pass struct{ core.Store }{inner}.
+// has another combination. To hide the optional interfaces, pass the result of [Bare].
 func Wrap(inner core.Store, rules ...Rule) core.Store {
 	s := &store{inner, slices.Clone(rules)}
-	shared, _ := inner.(everyBackend)
-	space, _ := inner.(core.SpaceReporter)
-	members, _ := inner.(core.MemberReporter)
-	counter, _ := inner.(core.DueCounter)
-	sampler, _ := inner.(core.DueSampler)
+	shared, _ := core.As[everyBackend](inner)
+	space, _ := core.As[core.SpaceReporter](inner)
+	members, _ := core.As[core.MemberReporter](inner)
+	counter, _ := core.As[core.DueCounter](inner)
+	sampler, _ := core.As[core.DueSampler](inner)
 
 	memory := memoryStore{s, shared, dueCounter{s, counter}}
 	for _, candidate := range []core.Store{
@@ -38,11 +38,17 @@ func Wrap(inner core.Store, rules ...Rule) core.Store {
 	panic(fmt.Sprintf("faultstore: no wrapper has the optional interfaces of %T; add one to Wrap", inner))
 }
 
+// Bare hides the optional interfaces of a store.
+func Bare(inner core.Store) core.Store {
+	type bare interface{ core.Store }
+	return struct{ bare }{inner}
+}
+
 // CountReads wraps a store so that tests can check that a cost is bounded. It adds one to reads for
 // each read call, and one for each record or entry that the call returns. The result has none of the
 // optional interfaces, whose reads it could not count.
 func CountReads(inner core.Store, reads *atomic.Int64) core.Store {
-	return Wrap(struct{ core.Store }{inner}, Rule{
+	return Wrap(Bare(inner), Rule{
 		Methods: Get | Due | List | Log,
 		After:   func(c *Call) { reads.Add(int64(1 + len(c.Records) + len(c.Entries))) },
 	})
@@ -58,7 +64,7 @@ func optional(s core.Store) [9]bool {
 }
 
 func is[T any](s core.Store) bool {
-	_, ok := s.(T)
+	_, ok := core.As[T](s)
 	return ok
 }
 

@@ -27,7 +27,7 @@ func New(store core.Store) *Store { return While(store, new(atomic.Bool)) }
 // optional interfaces.
 func While(store core.Store, full *atomic.Bool) *Store {
 	s := &Store{Full: full}
-	s.Store = faultstore.Wrap(struct{ core.Store }{store},
+	s.Store = faultstore.Wrap(faultstore.Bare(store),
 		faultstore.Rule{Methods: faultstore.Apply | faultstore.SessionWrites, While: full, If: s.rejects, Refuse: core.ErrFull})
 	return s
 }
