@@ -20,8 +20,10 @@
 // store share the load. If one pod fails, the others take over its jobs. A Scheduler on which Run is
 // never called is a client, which manages jobs but runs no handlers.
 //
-// Most readers need only one of the next three sections. The file docs/start/concepts.md in this
-// module defines the terms.
+// Open the store with package backend/redis, backend/etcd or backend/raft, as in
+// redis.Open(ctx, "redis://localhost:6379"). For a single process, memory.New() from package
+// backend/memory needs no server. Most readers need only one of the next three sections. The file
+// docs/start/concepts.md in this module defines the terms.
 //
 // # For applications
 //
@@ -31,11 +33,28 @@
 //   - A [Job] names a handler, a [Schedule] such as [Every] or [Cron], and its policies.
 //     [Scheduler.Put] stores jobs, and [Scheduler.Sync] also deletes the jobs that left the list.
 //   - [Scheduler.Enqueue] stores a [Task], which runs once. [Scheduler.WaitTask] returns its [Outcome].
+//   - [Scheduler.WithLock] runs a function under a distributed lock.
 //   - [Retry] sets how a failed run is repeated. A handler prevents the retry with [Permanent], and
 //     postpones its run with [Snooze].
 //   - [Options.OnEvent] receives each [Event], such as a failed attempt.
 //
-// Package belfrytest runs an application's handlers in simulated time.
+// A unique task is not stored while a task with the same handler and ID is unfinished:
+//
+//	got, err := s.Enqueue(ctx, core.Task{Handler: "hello", ID: "user-42", UniqueWhileUnfinished: true})
+//	// got.Duplicate is true if such a task waits or runs. got.Job is the ID for WaitTask and CancelTask.
+//
+// A leader election is a lock that every process requests in a loop:
+//
+//	for ctx.Err() == nil {
+//		err := s.WithLock(ctx, "leader", func(ctx context.Context, token uint64) error {
+//			return lead(ctx) // must return when ctx ends
+//		})
+//		log.Print("not the leader: ", err)
+//		time.Sleep(time.Second)
+//	}
+//
+// Package jobtype documents the fields of a Job, its policies and its results. Package belfrytest
+// runs an application's handlers in simulated time.
 //
 // # For operators
 //
@@ -62,9 +81,8 @@
 // once, so a handler that writes to another system should pass it [Run.IdempotencyKey], or
 // [Run.Token] as a fencing token.
 //
-// The package does not provide general workflows, stored return values, deduplication by payload or
-// leader election. Schedules cannot be implemented in Go, because every pod must be able to read
-// them from the store.
+// The package does not provide general workflows, stored return values or deduplication by payload.
+// Schedules cannot be implemented in Go, because every pod must be able to read them from the store.
 //
 // The methods of all exported types are safe for concurrent use unless their documentation says
 // otherwise. The package has no global state.

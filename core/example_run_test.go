@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"sync"
 	"time"
 
 	"github.com/belfry-io/belfry/backend/memory"
@@ -399,48 +398,4 @@ func ExampleScheduler_Outcomes() {
 	}
 	// Output:
 	// failed: disk is full (output: "copied 3 files")
-}
-
-func ExampleScheduler_Lock() {
-	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
-	store := memory.New()
-	defer store.Close()
-	ready := make(chan struct{})
-	sessionOpened := sync.OnceFunc(func() { close(ready) })
-	s, err := core.New(store, &core.Options{
-		Drain: -1, // exit quickly; production code should keep the default
-		OnEvent: func(e core.Event) {
-			if e.Kind == core.EventSession && e.Err == nil {
-				sessionOpened()
-			}
-		},
-	})
-	if err != nil {
-		log.Panic(err)
-	}
-
-	// A lock belongs to a pod's session, so start the pod and wait for the session to open.
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
-	<-ready
-
-	lock, err := s.Lock(ctx, "migration")
-	if err != nil {
-		log.Panic(err)
-	}
-	// Do the protected work under lock.Context(), and pass lock.Token() to other systems as a
-	// fencing token.
-	_, err = s.TryLock(ctx, "migration")
-	fmt.Println("already locked:", errors.Is(err, core.ErrLocked))
-	if err := lock.Unlock(ctx); err != nil {
-		log.Panic(err)
-	}
-
-	stop()
-	if err := <-done; err != nil {
-		log.Panic(err)
-	}
-	// Output:
-	// already locked: true
 }

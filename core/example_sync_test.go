@@ -35,3 +35,33 @@ func ExampleScheduler_Sync() {
 	fmt.Println("removed:", result.Removed)
 	// Output: removed: [cleanup]
 }
+
+func ExampleScheduler_Sync_rename() {
+	ctx := context.Background()
+	store := memory.New()
+	defer store.Close()
+	s, err := core.New(store, nil)
+	if err != nil {
+		log.Panic(err)
+	}
+	if err := s.Put(ctx, core.Job{ID: "digest", Schedule: core.Every(24 * time.Hour)}); err != nil {
+		log.Panic(err)
+	}
+	if err := s.Pause(ctx, "digest", "sends duplicates", time.Time{}); err != nil {
+		log.Panic(err)
+	}
+
+	jobs := []core.Job{{ID: "daily-digest", Schedule: core.Every(24 * time.Hour)}}
+	_, err = s.Sync(ctx, "billing", jobs, &core.SyncOptions{Renamed: map[string]string{"daily-digest": "digest"}})
+	if err != nil {
+		log.Panic(err)
+	}
+
+	job, err := s.Job(ctx, "daily-digest")
+	if err != nil {
+		log.Panic(err)
+	}
+	fmt.Println("paused:", job.Paused.Reason)
+	// Output:
+	// paused: sends duplicates
+}

@@ -248,3 +248,44 @@ func ExampleTask_debounce() {
 	fmt.Println(outcome.Kind, "-", outcome.Output)
 	// Output: succeeded - reminded cat
 }
+
+func ExampleTask_deadLetters() {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	store := memory.New()
+	defer store.Close()
+	s, err := core.New(store, nil)
+	if err != nil {
+		log.Panic(err)
+	}
+	s.Handle("remind", func(context.Context, core.Run) error {
+		return core.Permanent(errors.New("no such user"))
+	})
+	saveDeadLetter := func(_ context.Context, _ string, _ core.Payload, outcomes []core.Outcome) error {
+		fmt.Println("dead letter:", outcomes[0].Error)
+		stop()
+		return nil
+	}
+
+	s.Handle("dead-letter", func(ctx context.Context, run core.Run) error {
+		failed, err := s.Job(ctx, run.After.Job)
+		if err != nil {
+			return err
+		}
+		return saveDeadLetter(ctx, failed.ID, failed.Payload, failed.Recent)
+	})
+	err = s.Put(ctx, core.Job{ID: "dead-letter", Schedule: core.Manual(), Retry: core.Retry{Max: 10}})
+	if err != nil {
+		log.Panic(err)
+	}
+
+	_, err = s.Enqueue(ctx, core.Task{Handler: "remind", OnFailure: []string{"dead-letter"}})
+	if err != nil {
+		log.Panic(err)
+	}
+	if err := s.Run(ctx); err != nil {
+		log.Panic(err)
+	}
+	// Output:
+	// dead letter: no such user
+}

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -150,4 +151,23 @@ func durationFields(t reflect.Type, parent []int) (all [][]int) {
 		}
 	}
 	return all
+}
+
+// Version 0.6.0 accepted such a duration.
+func TestStoredDurationWithoutAUnitStillRuns(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Put(core.Job{ID: "a", Handler: "work", Schedule: core.Every(time.Minute), Retry: core.Retry{Max: 1, Delay: 30 * time.Second}})
+		recs, err := c.Store.Get(t.Context(), core.GetQuery{Keys: []string{"job/a"}, Spec: true})
+		c.Must(err)
+		edited := recs[0]
+		edited.Spec = bytes.Replace(edited.Spec, []byte(`"30s"`), []byte(`"30ns"`), 1)
+		_, err = c.Store.Apply(t.Context(), []core.Op{{Old: recs[0], New: edited}})
+		c.Must(err)
+
+		c.Start(core.Options{}, nil)
+		passFakeTime(90 * time.Second)
+		if job := c.Job("a"); job.Retry.Delay != 30 || job.Counts.Succeeded == 0 {
+			t.Errorf("the job is %+v", job)
+		}
+	})
 }

@@ -59,15 +59,7 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 // then releases the lock. The context of fn is cancelled when ctx ends or the lock is lost.
 //
 // WithLock returns the error of fn. If the lock was lost before fn returned, the error also matches
-// [ErrSessionLost]. For a leader election, call WithLock in a loop on every process:
-//
-//	for ctx.Err() == nil {
-//		err := s.WithLock(ctx, "leader", func(ctx context.Context, token uint64) error {
-//			return lead(ctx) // must return when ctx ends
-//		})
-//		log.Print("not the leader: ", err)
-//		time.Sleep(time.Second)
-//	}
+// [ErrSessionLost]. The package comment shows a leader election.
 func (s *Scheduler) WithLock(ctx context.Context, name string, fn func(ctx context.Context, token uint64) error) (err error) {
 	l, err := s.Lock(ctx, name)
 	if err != nil {

@@ -59,7 +59,7 @@ func TestLockIsHeldByOnePod(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clustertest.New(t)
 		a, b := c.Start(core.Options{Name: "a"}, nil), c.Start(core.Options{Name: "b"}, nil)
-		time.Sleep(time.Second)
+		bubble.Sleep(time.Second)
 		ctx := t.Context()
 		first, err := a.Lock(ctx, "deploy")
 		if err != nil {
@@ -97,7 +97,7 @@ func TestLockOfADeadPodIsFree(t *testing.T) {
 		c := clustertest.New(t)
 		p := c.Start(core.Options{Name: "p"}, nil)
 		other := c.Start(core.Options{Name: "other"}, nil)
-		time.Sleep(time.Second)
+		bubble.Sleep(time.Second)
 		if _, err := p.Lock(t.Context(), "l"); err != nil {
 			t.Fatal(err)
 		}
@@ -107,7 +107,7 @@ func TestLockOfADeadPodIsFree(t *testing.T) {
 			if err != nil || len(locks) != want {
 				t.Errorf("want %d locks, got %+v, %v", want, locks, err)
 			}
-			time.Sleep(15 * time.Second)
+			bubble.Sleep(15 * time.Second)
 		}
 		other.Stop()
 		c.Running.Wait()
@@ -165,7 +165,7 @@ func TestLockPassesOnQuicklyAndInOrder(t *testing.T) {
 					c.Mu.Lock()
 					order = append(order, i)
 					c.Mu.Unlock()
-					time.Sleep(10 * time.Millisecond)
+					bubble.Sleep(10 * time.Millisecond)
 					return nil
 				})
 				if err != nil {
@@ -194,7 +194,7 @@ func TestBusyHolderDoesNotStarveAWaiter(t *testing.T) {
 		for range 3 {
 			loops.Go(func() {
 				for ctx.Err() == nil {
-					_ = busy.WithLock(ctx, "l", func(context.Context, uint64) error { time.Sleep(5 * time.Millisecond); return nil })
+					_ = busy.WithLock(ctx, "l", func(context.Context, uint64) error { bubble.Sleep(5 * time.Millisecond); return nil })
 				}
 			})
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 // failAsNamed is a handler for tasks that end in the way that their label says.
@@ -90,7 +91,7 @@ func TestOnFailureRunsAfterThePodIsLost(t *testing.T) {
 func TestOnFailureMissesNoneOfManyFailures(t *testing.T) {
 	const tasks = 1000
 	slowDeadLetters := func(ctx context.Context, run core.Run) error {
-		time.Sleep(50 * time.Millisecond)
+		bubble.Sleep(50 * time.Millisecond)
 		return failAsNamed(ctx, run)
 	}
 	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {

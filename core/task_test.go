@@ -421,7 +421,7 @@ func TestTaskIDWithoutItsHandlerIsInvalid(t *testing.T) {
 
 func TestTaskIsFinishedOnlyAfterItsLastAttempt(t *testing.T) {
 	failSlowly := func(context.Context, core.Run) error {
-		time.Sleep(10 * time.Second)
+		bubble.Sleep(10 * time.Second)
 		return errors.New("failed")
 	}
 	clustertest.WithPods(t, 1, failSlowly, func(t *testing.T, c *clustertest.Cluster) {

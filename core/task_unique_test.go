@@ -11,6 +11,7 @@ import (
 
 	"github.com/belfry-io/belfry/core"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
+	"github.com/belfry-io/belfry/internal/testutil/bubble"
 )
 
 func TestUniqueWhileUnfinished(t *testing.T) {
@@ -21,7 +22,7 @@ func TestUniqueWhileUnfinished(t *testing.T) {
 		"grouped":   {Group: "g", GroupLimit: 2},
 	}
 	slowly := func(ctx context.Context, run core.Run) error {
-		time.Sleep(10 * time.Second)
+		bubble.Sleep(10 * time.Second)
 		return failAsNamed(ctx, run)
 	}
 	for name, task := range variants {
@@ -67,7 +68,7 @@ func TestUniqueTaskRunsOnceForEachAcceptedEnqueue(t *testing.T) {
 			producers.Go(func() {
 				random := rand.New(rand.NewPCG(seed, 0))
 				for range 300 {
-					time.Sleep(time.Duration(random.IntN(60)) * time.Millisecond)
+					bubble.Sleep(time.Duration(random.IntN(60)) * time.Millisecond)
 					got, err := pod.Enqueue(t.Context(), core.Task{Handler: "work", ID: "same", UniqueWhileUnfinished: true})
 					if err != nil {
 						t.Error(err)

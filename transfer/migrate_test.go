@@ -339,3 +339,27 @@ func TestSlowResponseIsNotClockSkew(t *testing.T) {
 		b.job("a")
 	})
 }
+
+func TestMigrationWaitsForTheLockOfAClient(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		a, b := newSite(t, core.Options{}), newSite(t, core.Options{})
+		a.put(job("a", core.Manual(), ""))
+		first, err := a.Lock(t.Context(), "l")
+		must(t, err)
+		migrated := make(chan error, 1)
+		go func() { migrated <- a.migrateTo(b) }()
+
+		time.Sleep(time.Minute)
+		if _, err := b.TryLock(t.Context(), "l"); !errors.Is(err, core.ErrLocked) || first.Context().Err() != nil {
+			t.Errorf("TryLock in the new store returned %v, and the holder has the error %v", err, first.Context().Err())
+		}
+		must(t, first.Unlock(t.Context()))
+		second, err := b.Lock(t.Context(), "l")
+		must(t, err)
+		if second.Token() <= first.Token() {
+			t.Errorf("the token went from %d to %d", first.Token(), second.Token())
+		}
+		must(t, second.Unlock(t.Context()))
+		must(t, <-migrated)
+	})
+}

@@ -118,13 +118,15 @@ func TestRepeatedBatchStoresOnlyItsNewTasks(t *testing.T) {
 	})
 }
 
-func TestDebouncedTaskRefusesAKey(t *testing.T) {
+func TestTaskThatReplacesAnotherRefusesAKey(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		b := newFixture(t, Options{})
-		w := b.send("POST", "/api/v1/tasks", `{"handler": "work", "id": "d", "debounce": "1m"}`, idempotencyHeader, "k")
-		if _, err := b.s.Job(t.Context(), "work~d"); w.Code != http.StatusUnprocessableEntity || !errors.Is(err, core.ErrNotFound) {
-			t.Errorf("got %d %s, and %v", w.Code, w.Body, err)
+		for _, field := range []string{`"debounce": "1m"`, `"unique_while_unfinished": true`} {
+			w := b.send("POST", "/api/v1/tasks", `{"handler": "work", "id": "d", `+field+`}`, idempotencyHeader, "k")
+			if _, err := b.s.Job(t.Context(), "work~d"); w.Code != http.StatusUnprocessableEntity || !errors.Is(err, core.ErrNotFound) {
+				t.Errorf("%s: got %d %s, and %v", field, w.Code, w.Body, err)
+			}
 		}
 	})
 }

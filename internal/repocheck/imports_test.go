@@ -103,7 +103,7 @@ func rules() []rule {
 			},
 			tests: []string{porcupine, "backend/raft/internal/testutil"},
 		},
-		{dir: "backend/internal/storetest", own: []string{"core"}, harness: true},
+		{dir: "backend/internal/storetest", own: []string{"core", "internal/base/ctxtime"}, harness: true},
 		{dir: "backend/raft/internal/testutil", harness: true},
 
 		// Libraries on top of the engine.

@@ -15,7 +15,7 @@ func testFinishUpgrade(t *testing.T, s store, released, current string) {
 	x := newScenario(t, s)
 	want := x.enqueueGroups(released, "held", 3000) // more entries than one script call moves
 	x.do(released, "maintenance hold --queue held --reason backlog")
-	p := x.startProducer("", current)
+	p := x.startProducer(current)
 	p.await(20)
 
 	for _, name := range []string{"new0", "new1"} {

@@ -1,10 +1,10 @@
 package compat_test
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,15 +27,15 @@ var producedGroups = []struct {
 // A producer enqueues tasks one after another, in each of [producedGroups] in turn.
 type producer struct {
 	x        *scenario
-	released string // the binary of the latest release, if the producer uses it
+	released []string // the binaries of earlier releases that the producer uses
 	cancel   context.CancelFunc
 	enqueued chan struct{}       // closed at the end
 	tasks    map[string][]string // job IDs by group, in the order of enqueuing
 }
 
-// startProducer starts a producer that uses the two binaries in turn, or only current if released is empty.
-func (x *scenario) startProducer(released, current string) *producer {
-	bins := []string{cmp.Or(released, current), current}
+// startProducer starts a producer that uses the binaries in turn.
+func (x *scenario) startProducer(current string, released ...string) *producer {
+	bins := append(slices.Clone(released), current)
 	ctx, cancel := context.WithCancel(x.t.Context())
 	p := &producer{x: x, released: released, cancel: cancel, enqueued: make(chan struct{}), tasks: map[string][]string{}}
 	x.t.Cleanup(p.stop)
@@ -58,7 +58,7 @@ func (p *producer) enqueue(t *testing.T, bin string, i int) bool {
 	line := fmt.Sprintf("task enqueue --id %s --queue %s --group %s --ordered=%t -- sh %s alone %[3]s",
 		id, group.queue, group.name, group.ordered, filepath.Join(p.x.dir, "program"))
 	a := call(t, bin, p.x.dir, p.x.s.client, line)
-	if bin == p.released && strings.Contains(a.errors, "may or may not have been applied") {
+	if slices.Contains(p.released, bin) && strings.Contains(a.errors, "may or may not have been applied") {
 		// Version 0.6.0 gives up if a Raft leader stops while it reads the clock. The ID makes a repeat safe.
 		a = call(t, bin, p.x.dir, p.x.s.client, line)
 	}

@@ -27,7 +27,7 @@ func testUpgrade(level int) storeCheck {
 		x.setLevel(released, level)
 		x.do(released, "maintenance hold --queue held --reason backlog")
 		want := x.enqueueGroups(released, "held", 100)
-		p := x.startProducer(released, current)
+		p := x.startProducer(current, released)
 		for index := range upgradePods {
 			p.await(10)
 			if index == upgradePods/2 {
