@@ -111,7 +111,7 @@ func (s *Scheduler) DeleteCalendar(ctx context.Context, name string) error {
 // listed in [jobtype.Job.DaysOff] and excludes their dates from the returned job's Schedule. Resolve
 // returns [ErrInvalid] if one of those calendars does not exist.
 func (s *Scheduler) Resolve(ctx context.Context, job Job) (Job, error) {
-	days := s.requests.NewCalendars(ctx)
+	days := s.requests.NewCalendarCache(ctx)
 	resolved, err := days.Resolve(job.internal(), nil)
 	if err != nil {
 		return job, fmt.Errorf("resolve job %q: %w", job.ID, err)

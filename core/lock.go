@@ -35,8 +35,8 @@ func (l *Lock) Unlock(ctx context.Context) error {
 }
 
 // Lock acquires the named distributed lock. It blocks until the lock is free or ctx is done, and also
-// waits while the store is unreachable. Processes get the lock in the order in which they began to
-// wait. A lock is free once its holder has unlocked it, or has been dead for [Options.SessionTTL].
+// waits while the store is unreachable. An unlocked lock goes to the process that has waited
+// longest. A lock is free once its holder has unlocked it, or has been dead for [Options.SessionTTL].
 //
 // Any Scheduler can hold locks, whether or not [Scheduler.Run] is in progress. Locks are not reentrant,
 // so they also exclude the goroutines of one process from each other. [Scheduler.WithLock] is the

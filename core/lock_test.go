@@ -184,6 +184,12 @@ func TestLockPassesOnQuicklyAndInOrder(t *testing.T) {
 }
 
 func TestBusyHolderDoesNotStarveAWaiter(t *testing.T) {
+	t.Run("Lock", func(t *testing.T) { testBusyHolder(t, (*core.Scheduler).Lock) })
+	t.Run("TryLock", func(t *testing.T) { testBusyHolder(t, (*core.Scheduler).TryLock) })
+}
+
+func testBusyHolder(t *testing.T, acquire func(*core.Scheduler, context.Context, string) (*core.Lock, error)) {
+	t.Helper()
 	withLockers(t, func(t *testing.T, c *clustertest.Cluster, locker newLocker) {
 		busy := locker()
 		distant := locker(faultstore.Rule{Methods: faultstore.Apply | faultstore.Get, Delay: 40 * time.Millisecond})
@@ -194,7 +200,10 @@ func TestBusyHolderDoesNotStarveAWaiter(t *testing.T) {
 		for range 3 {
 			loops.Go(func() {
 				for ctx.Err() == nil {
-					_ = busy.WithLock(ctx, "l", func(context.Context, uint64) error { bubble.Sleep(5 * time.Millisecond); return nil })
+					lock, err := acquire(busy, ctx, "l")
+					if bubble.Sleep(5 * time.Millisecond); err == nil {
+						_ = lock.Unlock(ctx)
+					}
 				}
 			})
 		}
@@ -353,5 +362,23 @@ func TestWithLock(t *testing.T) {
 		if cut.Store(false); !errors.Is(err, core.ErrSessionLost) {
 			t.Errorf("got %v after the loss of the lock", err)
 		}
+	})
+}
+
+func TestImpatientCallersGetTheLockOfADeadClient(t *testing.T) {
+	withLockers(t, func(t *testing.T, c *clustertest.Cluster, locker newLocker) {
+		var cut atomic.Bool
+		mustLock(c, newSyncer(c, faultstore.Wrap(c.Store, cutWhile(&cut))), "l")
+		cut.Store(true)
+		s := locker()
+		var err error
+		for range 30 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			err = s.WithLock(ctx, "l", func(context.Context, uint64) error { return nil })
+			if cancel(); err == nil {
+				return
+			}
+		}
+		t.Errorf("the last call returned %v", err)
 	})
 }

@@ -26,8 +26,9 @@ type SyncOptions struct {
 	AllowEmpty bool
 
 	// Renamed maps the new IDs of up to 50 declared jobs to their former IDs. A renamed job keeps its
-	// pause, checkpoint, last success and due fire times, also if the deploy is rolled back. A run that is
-	// in progress ends under the former ID, without retries. An entry has no effect once its job exists.
+	// pause, checkpoint, last success and waiting runs, also if the deploy is rolled back. An entry has no
+	// effect once its job exists. A pod renames a running job when the attempt has ended, and a Scheduler
+	// without handlers returns [ErrConflict] instead.
 	Renamed map[string]string
 
 	// Paused, Progress and Calendars have the same meaning as in [PutOptions].
@@ -80,8 +81,8 @@ type SyncResult struct {
 // Scheduler without handlers does it at once, unless a running pod declares the set. A removed job gets its
 // pause back if it is declared again.
 //
-// A pod never passes the payload of another release to its handlers. While such a declaration is in effect,
-// the pod uses the payloads that it has declared itself, and leaves new jobs to the other pods.
+// A pod never runs a declared job with the payload of another release. While such a release's declaration
+// is in effect, the pod uses the payloads that it has declared itself, and leaves new jobs to the other pods.
 //
 // This order alone decides which definition applies, so Sync ignores [jobtype.Job.Revision].
 //

@@ -35,7 +35,7 @@ type syncAttempt struct {
 	generation uint64
 	storeEpoch string
 	announced  bool
-	deferred   bool // Run has to finish the attempt
+	deferred   bool // a later attempt has to finish this one
 	result     SyncResult
 }
 
@@ -84,6 +84,9 @@ func (a *syncAttempt) run(ctx context.Context) error {
 	}
 
 	a.foreign.Store(!apply && a.record.MayHaveJobsOfOthers(a.declaration.hash, a.declaration.release))
+	if !apply && !a.deferred {
+		a.awaited.Store(nil)
+	}
 	a.rank = rank
 	a.replaces = ""
 	if !apply {
@@ -95,6 +98,7 @@ func (a *syncAttempt) run(ctx context.Context) error {
 // decide reports whether the declaration must be applied. If not, it sets the attempt's result.
 func (a *syncAttempt) decide(ctx context.Context, record *records.Sync, rank clock.Micros) (apply bool, err error) {
 	a.result = SyncResult{}
+	a.deferred = false
 	switch {
 	case record.Current != a.declaration.hash && rank > record.Ranks[record.Current]:
 		return true, nil
@@ -102,8 +106,11 @@ func (a *syncAttempt) decide(ctx context.Context, record *records.Sync, rank clo
 		apply, err = a.mayRollBack(ctx, record, rank)
 		a.result.Superseded = !apply
 		return apply, err
-	case !record.Done, a.newEpoch():
+	case a.newEpoch():
 		return true, nil
+	case !record.Done:
+		a.deferred, err = a.stillAwaitsRuns(ctx, record)
+		return !a.deferred, err
 	case record.RepeatAt != 0 && record.RepeatAt <= a.scheduler.clock.Now().Store:
 		return true, nil
 	case a.requested && record.Partial:
@@ -181,26 +188,32 @@ func (a *syncAttempt) apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	notRenamed, err := a.rename(ctx, mayRemove)
+	postponed, err := a.rename(ctx, mayRemove)
 	if err != nil {
 		return err
 	}
-	if err := a.put(ctx, notRenamed); err != nil {
+	if err := a.put(ctx, slices.Collect(maps.Keys(postponed))); err != nil {
 		return err
 	}
-	a.deferred = len(notRenamed) > 0
+	a.deferred = len(postponed) > 0
+	formerIDs := slices.Collect(maps.Values(postponed))
 	rejected := slices.ContainsFunc(a.result.Jobs, func(r PutResult) bool { return r.Err != nil })
-	if !rejected && !a.deferred { // a rejected job may be the replacement for a removed one
-		if err := a.remove(ctx, mayRemove); err != nil {
+	if !rejected { // a rejected job may be the replacement for a removed one
+		if err := a.remove(ctx, mayRemove, formerIDs); err != nil {
 			return err
 		}
 	}
+	var awaited *awaitedRename
+	if mayRemove && len(formerIDs) > 0 {
+		awaited = &awaitedRename{generation: a.generation, formerIDs: formerIDs}
+	}
+	a.awaited.Store(awaited)
 	if a.deferred {
 		return nil
 	}
 	return a.ifCurrent(ctx, func(record *records.Sync) bool {
 		record.Done = true
-		record.Mixed = record.Mixed && record.RepeatAt != 0
+		record.Mixed = record.Mixed && (record.RepeatAt != 0 || rejected)
 		record.At = a.scheduler.clock.Now().Store
 		keptRemoved := a.declaration.opts.KeepRemoved && len(a.result.Removed) > 0
 		record.Partial = rejected || keptRemoved

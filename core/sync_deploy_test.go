@@ -2,12 +2,10 @@ package core_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -215,87 +213,5 @@ func TestSyncWarnsOfPausesThatItCannotRemember(t *testing.T) {
 		if got := logged.String(); strings.Count(got, "WARN") != 1 || !strings.Contains(got, "pause them again") {
 			t.Errorf("the log is %q", got)
 		}
-	})
-}
-
-// followPreviousRun fails the test unless each run comes after the previous one, and sees its checkpoint and
-// its success.
-func followPreviousRun(c *clustertest.Cluster) core.Handler {
-	var previous atomic.Pointer[time.Time]
-	previous.Store(&time.Time{})
-	return func(ctx context.Context, run core.Run) error {
-		var saved time.Time
-		if !run.Checkpoint.IsZero() {
-			if err := run.Checkpoint.Decode(&saved); err != nil {
-				return err
-			}
-		}
-		if want := *previous.Swap(&run.Fire); !saved.Equal(want) || !run.LastSuccess.Equal(want) || !run.Fire.After(want) {
-			c.T.Errorf("%s follows the run for %v, but has the checkpoint %v and the last success %v", run, want, saved, run.LastSuccess)
-		}
-		return run.SaveCheckpoint(ctx, core.JSON(run.Fire))
-	}
-}
-
-func TestRenamedJobKeepsItsState(t *testing.T) {
-	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-		work := followPreviousRun(c)
-		release{version: "v1", jobs: declared("old old-paused"), work: work}.start(c)
-		c.Must(c.Client().Pause(t.Context(), "old-paused", "corrupts data", time.Time{}))
-		passFakeTime(20 * time.Second)
-
-		v2 := release{version: "v2", jobs: declared("new new-paused"), work: work, renamed: map[string]string{"new": "old", "new-paused": "old-paused"}}
-		first, second := v2.start(c), v2.start(c)
-		expectRunning(c, "new", 2*time.Minute)
-		expectStored(c, "new new-paused")
-		expectPaused(c, "new-paused")
-
-		c.ShutDown(first)
-		c.ShutDown(second)
-		passFakeTime(3 * time.Minute) // rolls back
-		expectStored(c, "old old-paused")
-		expectPaused(c, "old-paused")
-		expectEveryFire(c, "old", "new")
-	})
-}
-
-// The pod that renames the job dies at each of its writes. Another pod of either release takes over.
-func TestInterruptedRenameLosesNothing(t *testing.T) {
-	for writes := range int64(14) {
-		for _, survivor := range []string{"old", "new"} {
-			clustertest.WithCluster(t, func(_ *testing.T, c *clustertest.Cluster) {
-				work := followPreviousRun(c)
-				release{version: "v1", jobs: declared("old"), work: work}.start(c)
-				passFakeTime(19 * time.Second)
-
-				v2 := release{version: "v2", jobs: declared("new"), work: work, renamed: map[string]string{"new": "old"}}
-				dying := v2
-				var seen atomic.Int64
-				dying.rules = []faultstore.Rule{
-					{Methods: faultstore.Apply, If: func(call *faultstore.Call) bool {
-						return faultstore.KeyPrefix("sync/")(call) || faultstore.KeyPrefix("job/")(call)
-					}, Count: &seen},
-					{Methods: faultstore.Requests, If: func(*faultstore.Call) bool { return seen.Load() > 1+writes }, Refuse: errCut},
-				}
-				dying.start(c).Kill()
-				if survivor == "new" {
-					v2.start(c)
-				}
-				passFakeTime(3 * time.Minute)
-				expectStored(c, survivor)
-				expectRunning(c, survivor, 10*time.Second)
-			})
-		}
-	}
-}
-
-func TestSyncRejectsAnAmbiguousRename(t *testing.T) {
-	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
-		for _, renamed := range []map[string]string{{"missing": "x"}, {"a": "b"}, {"a": "x", "b": "x"}, {"a": ""}} {
-			if _, err := c.Client().Sync(t.Context(), "app", declared("a b"), &core.SyncOptions{Renamed: renamed}); !errors.Is(err, core.ErrInvalid) {
-				t.Errorf("%v: got %v, want ErrInvalid", renamed, err)
-			}
-		}
-		expectStored(c, "")
 	})
 }

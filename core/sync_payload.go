@@ -30,7 +30,7 @@ var executableID = sync.OnceValue(func() string {
 	if err != nil {
 		return rand.Text() // differs from every other program
 	}
-	defer file.Close()
+	defer file.Close() //nolint:errcheck // only read
 	start, _ := io.ReadAll(io.LimitReader(file, buildIDWithin))
 	return records.ShortHash(start)
 })
@@ -67,11 +67,17 @@ func makesCallOf(j *Job, spec *jobdef.Spec) bool {
 		bytes.Equal(jobdef.ContentOf(&j.Payload).Data, jobdef.ContentOf(&spec.Payload).Data)
 }
 
-// Declines leaves the new jobs of another release to that release's pods. Runs that are assigned to a pod or
-// wait in a line cannot be declined, so payloadFor handles those.
+// Declines leaves the new jobs of another release to that release's pods, and starts no job that waits to be
+// renamed. Runs that are assigned to a pod or wait in a lane cannot be declined, so payloadFor handles those.
 func (h *podHost) Declines(spec *jobdef.Spec) bool {
 	set, d := h.scheduler.declarationOf(spec)
-	if d == nil || !set.foreign.Load() || spec.EveryPod != "" || spec.WaitsInLane() {
+	if d == nil || spec.EveryPod != "" || spec.WaitsInLane() {
+		return false
+	}
+	if awaited := set.awaited.Load(); awaited != nil && slices.Contains(awaited.formerIDs, spec.ID) {
+		return true
+	}
+	if !set.foreign.Load() {
 		return false
 	}
 	_, known := d.ownPayload(spec)

@@ -10,8 +10,8 @@ import (
 	"github.com/belfry-io/belfry/core/internal/records"
 )
 
-// mayRemove reports whether the attempt may delete jobs. A program that is going to run has to wait until it
-// does, and so has one whose declaration the running pods would roll back.
+// mayRemove reports whether the attempt may delete jobs. A program with handlers must wait until it runs. Any
+// other program must not delete jobs if the running pods would roll its declaration back.
 func (a *syncAttempt) mayRemove(ctx context.Context) (bool, error) {
 	s := a.scheduler
 	if started := s.Started(); started || s.requests.WillRun.Load() {
@@ -25,8 +25,8 @@ func (a *syncAttempt) mayRemove(ctx context.Context) (bool, error) {
 	return !slices.ContainsFunc(pods, declaresAnother), err
 }
 
-// remove deletes or marks the set's jobs that are not declared, or sets a.deferred.
-func (a *syncAttempt) remove(ctx context.Context, mayDelete bool) error { //nolint:revive // the scan is the same
+// remove deletes or marks the set's jobs that are neither declared nor spared, or sets a.deferred.
+func (a *syncAttempt) remove(ctx context.Context, mayDelete bool, spared []string) error { //nolint:revive // the scan is the same
 	keep := a.declaration.opts.KeepRemoved
 	var ids []string
 	pauses := map[string]Paused{}
@@ -35,7 +35,7 @@ func (a *syncAttempt) remove(ctx context.Context, mayDelete bool) error { //noli
 			return err
 		}
 		a.progressed()
-		if job.Source == nil || job.Source.Name != a.name || a.declaration.job(job.ID) != nil {
+		if job.Source == nil || job.Source.Name != a.name || a.declaration.job(job.ID) != nil || slices.Contains(spared, job.ID) {
 			continue
 		}
 		if !keep && !mayDelete {

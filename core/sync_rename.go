@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/belfry-io/belfry/core/internal/format"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 	"github.com/belfry-io/belfry/core/internal/records"
@@ -43,38 +44,63 @@ func (d *declaration) validateRenamed(c *validate.Errors) {
 	}
 }
 
-// renames returns the former ID of each declared job that has one. It includes the reverse of what the
-// previous declaration has renamed.
+// renames returns the former ID of each declared job that has one. After a rollback, the reverse of the
+// previous declaration's renames takes precedence.
 func (a *syncAttempt) renames() map[string]string {
 	all := map[string]string{}
+	maps.Copy(all, a.declaration.opts.Renamed)
 	for id, former := range a.record.Renamed {
 		if a.declaration.job(former) != nil && a.declaration.job(id) == nil {
 			all[former] = id
 		}
 	}
-	maps.Copy(all, a.declaration.opts.Renamed)
 	return all
 }
 
-// rename moves jobs to their new IDs. Unless mayDelete is true, it only returns the new IDs of the jobs that
-// still have to move.
-func (a *syncAttempt) rename(ctx context.Context, mayDelete bool) (postponed []string, err error) { //nolint:revive // the reads are the same
+// rename moves jobs to their new IDs. It returns the former ID of each job that still has to move, because
+// the job is running or mayDelete is false.
+func (a *syncAttempt) rename(ctx context.Context, mayDelete bool) (postponed map[string]string, err error) {
 	renames := a.renames()
 	for _, id := range slices.Sorted(maps.Keys(renames)) {
-		inherited, err := a.inheritanceOf(ctx, id, renames[id])
-		switch {
-		case err != nil:
-		case inherited == nil:
-		case !mayDelete:
-			postponed = append(postponed, id)
-		default:
-			err = a.move(ctx, id, renames[id], inherited)
+		former := renames[id]
+		inherited, err := a.inheritanceOf(ctx, id, former)
+		if err == nil && inherited != nil && mayDelete {
+			err = a.move(ctx, id, former, inherited)
 		}
-		if err != nil {
-			return nil, fmt.Errorf("rename job %q to %q: %w", renames[id], id, err)
+		switch {
+		case errors.Is(err, errStillRunning), inherited != nil && !mayDelete:
+			postponed = lazymap.Set(postponed, id, former)
+		case err != nil:
+			return nil, fmt.Errorf("rename job %q to %q: %w", former, id, err)
 		}
 	}
 	return postponed, nil
+}
+
+var (
+	errStillRunning        = fmt.Errorf("%w: a job cannot be renamed while it runs; call Sync again later", ErrConflict)
+	errInheritanceOutdated = errors.New("the job has changed")
+)
+
+// An awaitedRename lists the running jobs that an attempt of the given generation could not rename.
+type awaitedRename struct {
+	generation uint64
+	formerIDs  []string
+}
+
+// stillAwaitsRuns reports whether another attempt would be useless, because the same jobs are still running.
+func (a *syncAttempt) stillAwaitsRuns(ctx context.Context, record *records.Sync) (bool, error) {
+	awaited := a.awaited.Load()
+	if awaited == nil || awaited.generation != record.Generation || a.requested {
+		return false, nil
+	}
+	keys := format.ConvertAll(awaited.formerIDs, func(id string) string { return keyspace.JobPrefix + id })
+	recs, err := a.scheduler.store.Get(ctx, GetQuery{Keys: keys, Spec: true})
+	canMove := func(rec Record) bool {
+		in := a.inheritanceIn(&rec)
+		return in == nil || !in.Running
+	}
+	return !slices.ContainsFunc(recs, canMove), err
 }
 
 // inheritanceOf returns the state that a new job takes from its former ID. It returns nil if the job already
@@ -89,34 +115,37 @@ func (a *syncAttempt) inheritanceOf(ctx context.Context, id, former string) (*st
 	if state, spec := step.DecodeRecord(&recs[0]); spec != nil && state.Mode != step.ModeDeleted {
 		return nil, nil //nolint:nilnil // documented above
 	}
-	state, spec := step.DecodeRecord(&recs[1])
-	if spec == nil || state.Mode == step.ModeDeleted || spec.Source != "" && !jobsource.Matches(spec.Source, a.name) {
-		var interrupted *step.Inheritance // from a move in either direction, which may have begun after the attempt
-		err := a.ifCurrent(ctx, func(record *records.Sync) bool {
-			interrupted = cmp.Or(record.Inherited[id], record.Inherited[former])
-			return false
-		})
-		return interrupted, err
+	if in := a.inheritanceIn(&recs[1]); in != nil {
+		return in, nil
 	}
-	return step.InheritanceOf(spec, &state, a.scheduler.clock.StoreTime()), nil
+
+	var interrupted *step.Inheritance // from a move in either direction, which may have begun after the attempt
+	err = a.ifCurrent(ctx, func(record *records.Sync) bool {
+		interrupted = cmp.Or(record.Inherited[id], record.Inherited[former])
+		return false
+	})
+	return interrupted, err
+}
+
+// inheritanceIn returns the inheritance in a job's record, or nil if the set has no such job.
+func (a *syncAttempt) inheritanceIn(rec *Record) *step.Inheritance {
+	state, spec := step.DecodeRecord(rec)
+	if !a.mayRename(spec, &state) {
+		return nil
+	}
+	return step.InheritanceOf(rec.Version, spec, &state, a.scheduler.clock.StoreTime())
+}
+
+func (a *syncAttempt) mayRename(spec *jobdef.Spec, state *step.State) bool {
+	return spec != nil && state.Mode != step.ModeDeleted && (spec.Source == "" || jobsource.Matches(spec.Source, a.name))
 }
 
 // move deletes the former job before it creates the new one, so that no fire time runs under both IDs. The
 // set's record holds the inheritance in between.
-func (a *syncAttempt) move(ctx context.Context, id, former string, inherited *step.Inheritance) (err error) {
-	for deleted := false; !deleted; {
-		err = a.ifCurrent(ctx, func(record *records.Sync) bool {
-			delete(record.Inherited, former)
-			record.Inherited = lazymap.Set(record.Inherited, id, inherited)
-			record.Renamed = lazymap.Set(record.Renamed, id, former)
-			return true
-		})
-		if err == nil {
-			inherited, deleted, err = a.deleteFormer(ctx, former, inherited)
-		}
-		if err != nil {
-			return err
-		}
+func (a *syncAttempt) move(ctx context.Context, id, former string, inherited *step.Inheritance) error {
+	inherited, err := a.deleteFormer(ctx, id, former, inherited)
+	if err != nil {
+		return err
 	}
 
 	s := a.scheduler
@@ -138,28 +167,45 @@ func (a *syncAttempt) move(ctx context.Context, id, former string, inherited *st
 	})
 }
 
-var errInheritanceOutdated = errors.New("the job has fired, or was paused or resumed")
-
-// deleteFormer deletes a job and returns its latest inheritance. It keeps the job if the saved inheritance
-// would repeat a fire time or lose a pause after a crash.
-func (a *syncAttempt) deleteFormer(ctx context.Context, former string, saved *step.Inheritance) (latest *step.Inheritance, deleted bool, err error) {
-	latest = saved
-	deletion := request.NewForJob("delete", former, func(spec *jobdef.Spec, state *step.State) (step.Event, error) {
-		if spec.Source != "" && !jobsource.Matches(spec.Source, a.name) {
-			return step.Event{}, ErrNotFound
+// deleteFormer deletes a job in exactly the state that the set's record has saved, and returns that state.
+func (a *syncAttempt) deleteFormer(ctx context.Context, id, former string, in *step.Inheritance) (*step.Inheritance, error) {
+	for !in.Running {
+		if _, err := a.saveInheritance(ctx, id, former, in); err != nil {
+			return nil, err
 		}
-		latest = step.InheritanceOf(spec, state, a.scheduler.clock.StoreTime())
-		if latest.Cursor != saved.Cursor || (latest.Paused == nil) != (saved.Paused == nil) {
-			return step.Event{}, errInheritanceOutdated
+		var deletion *request.Request
+		deletion = request.NewForJob("delete", former, func(spec *jobdef.Spec, state *step.State) (step.Event, error) {
+			switch {
+			case !a.mayRename(spec, state):
+				return step.Event{}, ErrNotFound
+			case deletion.Version() != in.Version:
+				in = step.InheritanceOf(deletion.Version(), spec, state, a.scheduler.clock.StoreTime())
+				return step.Event{}, errInheritanceOutdated
+			}
+			return step.Event{Type: step.EventDelete}, nil
+		})
+		deletion.Makes = step.EventDelete
+		switch err := a.scheduler.requests.Do(ctx, deletion); {
+		case errors.Is(err, ErrNotFound): // another pod may have deleted the job in a later state
+			return a.saveInheritance(ctx, id, former, in)
+		case !errors.Is(err, errInheritanceOutdated):
+			return in, err
 		}
-		return step.Event{Type: step.EventDelete}, nil
-	})
-	deletion.Makes = step.EventDelete
-	switch err := a.scheduler.requests.Do(ctx, deletion); {
-	case errors.Is(err, errInheritanceOutdated):
-		return latest, false, nil
-	case err != nil && !errors.Is(err, ErrNotFound):
-		return nil, false, err
 	}
-	return latest, true, nil
+	return nil, errStillRunning
+}
+
+// saveInheritance stores an inheritance in the set's record, unless that has a later one. It returns the
+// stored inheritance.
+func (a *syncAttempt) saveInheritance(ctx context.Context, id, former string, in *step.Inheritance) (saved *step.Inheritance, err error) {
+	err = a.ifCurrent(ctx, func(record *records.Sync) bool {
+		if saved = record.Inherited[id]; saved == nil || saved.Version < in.Version {
+			saved = in
+		}
+		delete(record.Inherited, former)
+		record.Inherited = lazymap.Set(record.Inherited, id, saved)
+		record.Renamed = lazymap.Set(record.Renamed, id, former)
+		return true
+	})
+	return saved, err
 }

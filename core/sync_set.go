@@ -24,7 +24,8 @@ type jobSet struct {
 	name      string
 	id        string // hash of name
 	declared  atomic.Pointer[declaration]
-	foreign   atomic.Bool // at the last check, the store could have jobs from another release
+	awaited   atomic.Pointer[awaitedRename] // nil unless a rename waits for a running job
+	foreign   atomic.Bool                   // at the last check, the store could have jobs from another release
 
 	busy chan struct{} // a lock that guards the following fields and is held during an attempt
 
@@ -33,7 +34,7 @@ type jobSet struct {
 	requested  bool         // a call of Sync has not been completed yet
 	epoch      string       // store epoch of the last completed check
 	superseded bool
-	deferred   bool // the latest attempt has left jobs for Run to remove
+	deferred   bool // the latest attempt has left jobs to be removed or renamed later
 	failing    bool
 	checkAt    time.Duration // monotonic time of the next check
 
@@ -105,7 +106,7 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 	set.epoch = a.storeEpoch
 	switch {
 	case set.superseded: // keep the fast check
-	case a.announced:
+	case a.announced && !a.deferred:
 		set.checkAt = now + syncSlowCheck
 	default:
 		set.checkAt = now
@@ -117,6 +118,9 @@ func (set *jobSet) reconcile(parent context.Context) (SyncResult, error) {
 	}
 	if err := errors.Join(rejected...); err != nil {
 		return a.result, fmt.Errorf("sync %q: no jobs were removed, because some jobs were rejected: %w", set.name, err)
+	}
+	if set.awaited.Load() != nil && !set.scheduler.Started() { // no duty would finish the rename
+		return a.result, fmt.Errorf("sync %q: %w", set.name, errStillRunning)
 	}
 	return a.result, nil
 }

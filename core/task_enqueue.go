@@ -34,8 +34,8 @@ type Enqueued struct {
 // has neither [Task.Debounce] nor [Task.UniqueWhileUnfinished].
 //
 // If the store's response is lost, Enqueue tries to confirm a new task for five minutes, or for half of the
-// task's retention if that is shorter. With those two fields, the limit is 30 seconds. A write that replaces a
-// stored task is resent until ctx ends.
+// task's retention if that is shorter. With Debounce or UniqueWhileUnfinished, the limit is 30 seconds. A
+// write that replaces a stored task is resent until ctx ends.
 func (s *Scheduler) Enqueue(ctx context.Context, task Task) (Enqueued, error) {
 	if s.opts.OnEnqueue == nil {
 		return s.enqueue(ctx, &task, nil)

@@ -90,7 +90,7 @@ func emptied(e *env) error {
 	}
 	next := e.connect()
 	a := e.apply(next)
-	if (a.Epoch != before) != (e.canEmpty()) {
+	if (a.Epoch != before) != e.canEmpty() {
 		return fmt.Errorf("epoch is %q and was %q; store was emptied: %t", a.Epoch, before, e.canEmpty())
 	}
 	return nil

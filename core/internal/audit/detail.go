@@ -15,6 +15,7 @@ func LimitDetail(detail string) string {
 	return textutil.Head(detail, maxAuditDetail-len(mark)) + mark
 }
 
+// WithTerms joins the reason for a change and its terms, either of which may be empty.
 func WithTerms(reason, terms string) string {
 	if reason == "" || terms == "" {
 		return reason + terms

@@ -95,7 +95,7 @@ func diffJSON(field string, a, b json.RawMessage) (changes []admintype.FieldChan
 	before, wasObject := membersOf(a)
 	after, isObject := membersOf(b)
 	if !wasObject || !isObject {
-		return []admintype.FieldChange{{field, string(a), string(b)}}
+		return []admintype.FieldChange{{Field: field, Old: string(a), New: string(b)}}
 	}
 
 	names := maps.Clone(before)
@@ -105,7 +105,7 @@ func diffJSON(field string, a, b json.RawMessage) (changes []admintype.FieldChan
 		changes = append(changes, diffJSON(path, before[name], after[name])...)
 	}
 	if changes == nil { // only the order of the members differs, or an object is empty
-		return []admintype.FieldChange{{field, string(a), string(b)}}
+		return []admintype.FieldChange{{Field: field, Old: string(a), New: string(b)}}
 	}
 	return changes
 }

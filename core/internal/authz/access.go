@@ -14,6 +14,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/keyspace"
 )
 
+// Unlimited reports whether the grant covers every job.
 func (g *Grant) Unlimited() bool { return len(g.Prefixes)+len(g.Queues)+len(g.Handlers) == 0 }
 
 func (g *Grant) hasPrefixOf(name string) bool {
@@ -50,6 +51,7 @@ type Grant admintype.Grant
 // An Access is the union of some grants. An empty Access allows nothing.
 type Access []admintype.Grant
 
+// Some reports whether a grant with at least the role satisfies ok.
 func (a Access) Some(role admintype.Role, ok func(*Grant) bool) bool {
 	return slices.ContainsFunc(a, func(g admintype.Grant) bool { return g.Role >= role && ok((*Grant)(&g)) })
 }
@@ -64,6 +66,7 @@ func (a Access) AllowsAll(role admintype.Role) bool {
 	return a.Some(role, (*Grant).Unlimited)
 }
 
+// AllowsJob reports whether a has the role for the job.
 func (a Access) AllowsJob(role admintype.Role, j *jobdef.Job) bool {
 	return a.Some(role, func(g *Grant) bool { return g.covers(j) })
 }
@@ -131,9 +134,12 @@ func With(ctx context.Context, a Access) context.Context {
 	return context.WithValue(ctx, accessKey{}, a)
 }
 
+// Full allows everything.
+//
 //nolint:gochecknoglobals // never modified
 var Full = Access{{Role: admintype.RoleAdmin}}
 
+// Of returns the Access in ctx, or [Full] if there is none.
 func Of(ctx context.Context) Access {
 	if a, ok := ctx.Value(accessKey{}).(Access); ok {
 		return a
@@ -152,8 +158,10 @@ func (a Access) Deny(role admintype.Role, what string, args ...any) error {
 	return fmt.Errorf("%w: %s; the token has %s", errs.ErrForbidden, missing, strings.Join(has, " and "))
 }
 
+// WithRemedy appends a remedy to the message of err.
 func WithRemedy(err error, remedy string) error { return fmt.Errorf("%w; %s", err, remedy) }
 
+// Forbidden calls [Access.Deny] for the Access in ctx.
 func Forbidden(ctx context.Context, role admintype.Role, what string, args ...any) error {
 	return Of(ctx).Deny(role, what, args...)
 }

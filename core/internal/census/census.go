@@ -48,6 +48,7 @@ type censusResult struct {
 // A ListKind identifies a sort of notable jobs.
 type ListKind int
 
+// The kinds of notable jobs.
 const (
 	ListFailing ListKind = iota
 	ListPaused

@@ -30,8 +30,8 @@ func goldenTask() (*Spec, []byte) {
 	s.Expires, s.Ordered, s.Discard, s.KeyFire = true, true, true, 1767225500000000
 	s.Payload, s.Labels = PayloadOf(content.RawJSON([]byte(`"a&b"`))), map[string]string{"a": "", "b": "é"}
 	s.Queue, s.Priority, s.Retention, s.Timeout = "mail", -3, 24*time.Hour, time.Minute
-	s.Misfire.After, s.Recover, s.Retry = time.Hour, jobtype.RecoverAuto, jobtype.Retry{2, time.Second, time.Hour, 0.5}
-	s.Group, s.GroupLimit, s.GroupRate = "db", 1, jobtype.Rate{5, time.Second}
+	s.Misfire.After, s.Recover, s.Retry = time.Hour, jobtype.RecoverAuto, jobtype.Retry{Max: 2, Delay: time.Second, Cap: time.Hour, Jitter: 0.5}
+	s.Group, s.GroupLimit, s.GroupRate = "db", 1, jobtype.Rate{Starts: 5, Per: time.Second}
 	s.Deadline = time.Unix(1767225700, 7).UTC()
 	b, _ := hex.DecodeString("b1ff808082e288d2a30602ff086d61696c058080f89492a52780e0ba84bf03fb8080c58bc6d1010480a8d6b907bf8080c58bc6d1018080" +
 		"8080808080e07f0202610262ff04c3a9ff83af5fc8e5ad950d0eff046462020a80a8d6b9072261266222a508f490")

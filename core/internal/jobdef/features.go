@@ -32,6 +32,7 @@ var features = withFieldFeatures([]feature{
 	{name: "literal-stdin", handler: execHandler, used: payloadHas("literal_stdin")},
 
 	{name: "no-retry-jitter", used: func(j *Job) bool { return j.Retry.Jitter == noRetryJitter }},
+	{name: "deadline-on-failure", used: func(j *Job) bool { return !j.Deadline.IsZero() && len(j.OnFailure) > 0 }},
 })
 
 // These built-in handlers have gained payload fields over time.

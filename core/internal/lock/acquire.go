@@ -44,17 +44,18 @@ type acquisition struct {
 type obstacle uint8
 
 const (
-	none      obstacle = iota
-	held               // by a live holder, or kept for an earlier waiter
-	silent             // held by a holder that is probably dead
-	elsewhere          // in the other store of a migration
-	resting            // free, but kept until a slower caller has joined the queue
-	overtaken          // changing hands so quickly that every write of the attempt was outdated
-	tooSlow            // the attempt succeeded so late that it had to release the lock
+	none       obstacle = iota
+	held                // by a live holder, or kept for an earlier waiter
+	silent              // held by a holder that is probably dead
+	elsewhere           // in the other store of a migration
+	backingOff          // free, but kept until a slower caller has joined the queue
+	overtaken           // changing hands so quickly that every write of the attempt was outdated
+	tooSlow             // the attempt took so long that it must be repeated
 )
 
 func (m *Manager) newAcquisition(name string) *acquisition {
-	return &acquisition{Manager: m, key: keyspace.LockPrefix + name, id: keyspace.NewID(), began: m.clock.Now().Mono}
+	key := keyspace.LockPrefix + name
+	return &acquisition{Manager: m, key: key, id: keyspace.NewID(), began: m.clock.Now().Mono, holder: m.suspectOf(key)}
 }
 
 // TryLock acquires a lock, or returns [errs.ErrLocked].
@@ -66,7 +67,7 @@ func (m *Manager) TryLock(ctx context.Context, name string) (*Hold, error) {
 		switch {
 		case err != nil || hold != nil:
 			return hold, err
-		case obstacle == held, obstacle == resting, obstacle == overtaken:
+		case obstacle == held, obstacle == backingOff, obstacle == overtaken:
 			return nil, errs.ErrLocked
 		case obstacle == elsewhere && m.clock.Now().Mono-a.began > handoverWait:
 			return nil, fmt.Errorf("%w by the other backend of a migration", errs.ErrLocked)
@@ -74,7 +75,7 @@ func (m *Manager) TryLock(ctx context.Context, name string) (*Hold, error) {
 			pause = recheckInterval
 		}
 		if !ctxtime.Sleep(ctx, pause) {
-			return nil, context.Cause(ctx)
+			return nil, withObstacle(context.Cause(ctx), obstacle)
 		}
 	}
 }
@@ -104,6 +105,7 @@ func (m *Manager) Lock(ctx context.Context, name string) (*Hold, error) {
 func (a *acquisition) waitInQueue(ctx context.Context, l *line) (*Hold, error) {
 	watching := false
 	var lastFailure error
+	var last obstacle
 	for ctx.Err() == nil {
 		began := a.clock.Now().Mono
 		hold, obstacle, err := a.attempt(ctx)
@@ -111,16 +113,16 @@ func (a *acquisition) waitInQueue(ctx context.Context, l *line) (*Hold, error) {
 			return hold, err
 		}
 		if ctx.Err() == nil {
-			lastFailure = err
+			lastFailure, last = err, obstacle
 		}
 		if !watching && !a.InRun.Load() {
 			watching = true
-			defer a.watch(ctx)() //nolint:gocritic,revive // happens once
+			defer a.watch(ctx)() //nolint:gocritic // happens once
 		}
 		switch obstacle {
 		case overtaken:
-			lastFailure = a.requestRest(ctx, a.clock.Now().Mono-began)
-		case elsewhere, resting, tooSlow:
+			lastFailure = a.requestBackoff(ctx, a.clock.Now().Mono-began)
+		case elsewhere, backingOff, tooSlow:
 			ctxtime.SleepOrWake(ctx, handoverPoll, l.changed)
 		case none, held, silent:
 			ctxtime.SleepOrWake(ctx, recheckInterval, l.changed)
@@ -129,10 +131,18 @@ func (a *acquisition) waitInQueue(ctx context.Context, l *line) (*Hold, error) {
 	if lastFailure != nil {
 		return nil, fmt.Errorf("%w; the last attempt failed: %w", context.Cause(ctx), lastFailure)
 	}
-	return nil, context.Cause(ctx)
+	return nil, withObstacle(context.Cause(ctx), last)
 }
 
-// isFinal reports whether waiting cannot end an error.
+// withObstacle explains the end of a caller's context if a longer deadline would have helped.
+func withObstacle(err error, last obstacle) error {
+	if last == silent {
+		return fmt.Errorf("%w; the holder is probably dead, but it takes a session TTL to confirm that", err)
+	}
+	return err
+}
+
+// isFinal reports whether an error is not retryable.
 func isFinal(err error) bool {
 	final := []error{errs.ErrClosed, errs.ErrFormat, errs.ErrMigrated, errs.ErrInvalid, errs.ErrRefused, errs.ErrFull, errs.ErrEpoch}
 	return slices.ContainsFunc(final, func(target error) bool { return errors.Is(err, target) })
@@ -149,13 +159,20 @@ func (a *acquisition) attempt(ctx context.Context) (*Hold, obstacle, error) {
 	var found obstacle
 	tokens := map[uint64]bool{}
 	err = a.update(call, a.key, func(r *record) (op *storetype.Op, err error) {
-		if tokens[r.Token] = true; len(tokens) > maxOvertakes && r.Claim != h.claim {
+		tokens[r.Token] = true
+		switch {
+		case len(tokens) > maxOvertakes && r.Claim != h.claim:
 			found = overtaken
-			return storeio.NoWrite()
+		case len(tokens) > 1 && r.stored.Version == 0: // the lock was deleted after the floor was read
+			found = tooSlow
+		default:
+			op, found, err = a.decide(call, h, r)
 		}
-		op, found, err = a.decide(call, h, r)
 		return op, err
 	})
+	if err == nil {
+		a.updateSuspect(a.key, a.holder, found)
+	}
 
 	// A lock that did not exist may have been created and deleted in the meantime, with a higher token.
 	outdated := h.basis == 0 && a.clock.Now().Since(h.confirmed) > retention/2
@@ -177,7 +194,7 @@ func (a *acquisition) newHold(ctx context.Context) (*Hold, error) {
 		if pod := a.requests.Pod.Load(); pod != nil {
 			if session, tenure, err := pod.Status().ValidSession(); err == nil {
 				h.session = session
-				h.tenure = tenure
+				h.tenure = tenure //nolint:fatcontext // is not derived from the previous value
 				break
 			}
 		}
@@ -224,14 +241,19 @@ func (a *acquisition) decide(ctx context.Context, h *Hold, r *record) (*storetyp
 }
 
 func (a *acquisition) obstacleIn(ctx context.Context, h *Hold, r *record, now clock.Micros) (obstacle, error) {
+	backoff := r.floor.Backoffs[a.key]
 	switch {
-	case r.Claim == "" && !r.IsTurnOf(a.id, now):
-		return held, nil
-	case r.Claim == "" && r.rests(a.key, now):
-		return resting, nil
+	case r.Claim == "" && isActive(backoff, now):
+		return backingOff, nil
 	case r.Claim == "":
+		if backoff <= now {
+			r.Freed = max(r.Freed, backoff) // the reservations begin after the backoff
+		}
+		if !r.IsAvailableTo(a.id, now) {
+			return held, nil
+		}
 		return none, nil
-	case step.ClaimOwner(r.Claim) == cmp.Or(h.session, a.id) && !a.tracks(r.Claim): // a write that was given up has arrived
+	case step.ClaimOwner(r.Claim) == cmp.Or(h.session, a.id) && !a.tracks(r.Claim): // an abandoned write of this process was applied
 		return none, nil
 	}
 	return a.holder.check(ctx, a.Manager, &r.Lock)

@@ -21,21 +21,21 @@ const maxStaleness = time.Second
 type holderWatch struct {
 	claim string
 	beat  uint64
-	since time.Duration // when the beat was first seen
+	since time.Duration // when that heartbeat was first seen
 }
 
-// A pulse is the latest sign of life of a holder.
-type pulse struct {
+// A heartbeat is the latest renewal of a holder's session or lease.
+type heartbeat struct {
 	beat uint64
 	at   clock.Micros // by the store's clock, which is only a hint; 0 if unknown
 	ttl  time.Duration
 }
 
-// check returns the obstacle that the lock's holder is, or none if the holder is dead.
+// check returns none if the lock's holder is dead, and otherwise held or silent.
 func (w *holderWatch) check(ctx context.Context, m *Manager, lock *records.Lock) (obstacle, error) {
 	asked := m.clock.Now().Mono
 	if lock.Lease != 0 { // the compare-and-set proves that the record is current
-		return w.observe(m, lock.Claim, pulse{uint64(lock.Renewed), lock.Renewed, lock.Lease.Duration()}, asked), nil
+		return w.observe(m, lock.Claim, heartbeat{uint64(lock.Renewed), lock.Renewed, lock.Lease.Duration()}, asked), nil
 	}
 
 	owner := step.ClaimOwner(lock.Claim)
@@ -51,20 +51,20 @@ func (w *holderWatch) check(ctx context.Context, m *Manager, lock *records.Lock)
 	if err != nil {
 		return none, err
 	}
-	last := pulse{at: lock.Since, ttl: cmp.Or(lock.SessionTTL.Duration(), m.ttl)}
+	last := heartbeat{at: lock.Since, ttl: cmp.Or(lock.SessionTTL.Duration(), m.ttl)}
 	if i := slices.IndexFunc(sessions, func(s storetype.Session) bool { return s.ID == owner }); i >= 0 {
 		if sessions[i].Ended {
 			return none, nil
 		}
 		info, _ := fleet.DecodeInfo(sessions[i].Info) // the time is only a hint
-		last = pulse{sessions[i].Beat, info.HeartbeatTime(), sessions[i].TTL}
+		last = heartbeat{sessions[i].Beat, info.HeartbeatTime(), sessions[i].TTL}
 	}
 	last.ttl += maxStaleness
 	return w.observe(m, lock.Claim, last, asked), nil
 }
 
-// observe records a pulse from a read that began at the monotonic time asked.
-func (w *holderWatch) observe(m *Manager, claim string, last pulse, asked time.Duration) obstacle {
+// observe records a heartbeat from a read that began at the monotonic time asked.
+func (w *holderWatch) observe(m *Manager, claim string, last heartbeat, asked time.Duration) obstacle {
 	now := m.clock.Now()
 	if claim != w.claim || last.beat != w.beat {
 		renewed := w.claim != ""

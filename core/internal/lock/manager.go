@@ -31,8 +31,9 @@ type Manager struct {
 	ttl      time.Duration // of the pod's session, and of a lease
 
 	mu        sync.Mutex
-	lines     map[string]*line // by the key of the lock
-	claims    map[string]bool  // the claims that a caller holds or is acquiring
+	lines     map[string]*line       // by the key of the lock
+	claims    map[string]bool        // the claims that a caller holds or is acquiring
+	suspects  map[string]holderWatch // by the key of a lock whose holder is probably dead
 	watchers  int
 	stopWatch context.CancelFunc
 	releases  int    // of leases
@@ -110,6 +111,24 @@ func (m *Manager) watch(ctx context.Context) (stop func()) {
 	}
 }
 
+// suspectOf returns what earlier calls have seen of a holder that is probably dead. Without it, callers whose
+// deadlines are shorter than the TTL would never get the lock.
+func (m *Manager) suspectOf(key string) holderWatch {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.suspects[key]
+}
+
+func (m *Manager) updateSuspect(key string, holder holderWatch, found obstacle) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if found == silent {
+		m.suspects = lazymap.Set(m.suspects, key, holder)
+	} else {
+		delete(m.suspects, key)
+	}
+}
+
 func (m *Manager) track(claim string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -128,9 +147,9 @@ func (m *Manager) tracks(claim string) bool {
 	return m.claims[claim]
 }
 
-// floorKey is the record of the lock without a name, which nobody can acquire. Its token is at least
-// that of every deleted lock, and migrations and restores carry it like any other lock. Every update
-// reads it, so it also holds the requests for a rest.
+// floorKey is the record of the token floor, whose token is at least that of every deleted lock. It has
+// the form of a lock, so that migrations and restores carry it. Every update reads it, so it also holds the
+// backoffs.
 const floorKey = keyspace.LockPrefix
 
 // A record is a lock as an update has read it.

@@ -212,7 +212,7 @@ func (m *migrator) saveLock(ctx context.Context, rec *storetype.Record) (inUse s
 	if err != nil {
 		return "", err
 	}
-	if lockInUse(&source, &m.sessions, m.from.now()) {
+	if m.lockInUse(&source, &m.sessions, m.from.now()) {
 		return describeLock(rec.Key, source.Pod), nil
 	}
 	return "", m.to.updateKeys(ctx, []string{rec.Key}, func(_ int, rec *storetype.Record) (*storetype.Op, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/belfry-io/belfry/core/internal/clock"
 	"github.com/belfry-io/belfry/core/internal/format"
@@ -76,7 +77,7 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 		switch {
 		case alreadyGiven:
 			return storeio.NoWrite()
-		case !away && lockInUse(&lock, sessions, now):
+		case !away && m.lockInUse(&lock, sessions, now):
 			held[keys[i]] = lock.Pod
 			if lock.Claim == "" || lock.Yield > now+lockYield/2 {
 				return storeio.NoWrite()
@@ -115,15 +116,29 @@ func (m *migrator) passLocks(ctx context.Context, from, to *endpoint, keys []str
 }
 
 // lockInUse reports whether the lock has a live holder, or is about to be acquired.
-func lockInUse(lock *records.Lock, sessions *sessionWatch, now clock.Micros) bool {
+func (m *migrator) lockInUse(lock *records.Lock, sessions *sessionWatch, now clock.Micros) bool {
 	if lock.Claim == "" {
 		return now < lock.Since+lockStay
 	}
 	if lock.Lease != 0 {
-		return lock.LeaseMayLast(now)
+		return m.leaseMayLast(lock)
 	}
 	_, live := sessions.pod(step.ClaimOwner(lock.Claim))
 	return live
+}
+
+// A leaseRenewal identifies one renewal of a lock's lease.
+type leaseRenewal struct {
+	claim   string
+	renewed clock.Micros
+}
+
+// leaseMayLast reports whether the latest renewal of a lease was first seen less than twice its length ago.
+// The margin covers stale reads, and the local clock cannot jump as the store's can.
+func (m *migrator) leaseMayLast(lock *records.Lock) bool {
+	seen, _ := m.renewals.LoadOrStore(leaseRenewal{lock.Claim, lock.Renewed}, time.Now())
+	since, _ := seen.(time.Time)
+	return time.Since(since) < 2*lock.Lease.Duration()
 }
 
 // decodeLocks decodes the records of one lock in both stores.

@@ -31,9 +31,9 @@ type Lock struct {
 	Queue []string     `json:"queue,omitempty"`
 	Freed clock.Micros `json:"freed,omitempty"`
 
-	// Rests is set only in the lock without a name. It maps the key of another lock to a time before which
+	// Backoffs is set only in the record of the token floor. It maps the key of a lock to a time before which
 	// nobody acquires that lock, so that a slow caller can join its queue.
-	Rests map[string]clock.Micros `json:"rests,omitempty"`
+	Backoffs map[string]clock.Micros `json:"backoffs,omitempty"`
 
 	// During a migration, the lock is in one of the two stores at a time (R33).
 	Away  clock.Micros `json:"away,omitempty"`  // ID of the move that took the lock to the other store
@@ -61,15 +61,15 @@ func (lock *Lock) Free(now clock.Micros) {
 }
 
 // LeaseMayLast reports whether the lock has a lease that may still be valid. It relies on the store's
-// clock, so it allows for twice the lease's length.
+// clock, so it is only for display.
 func (lock *Lock) LeaseMayLast(now clock.Micros) bool {
 	return lock.Lease != 0 && now < lock.Renewed+2*lock.Lease
 }
 
 const (
-	maxLockQueue = 1000         // keeps a lock within the size of a record
-	lockTurn     = clock.Second // how long a free lock is kept for each waiter
-	maxLockTurns = 3            // after as many turns, anyone may take a free lock
+	maxLockQueue    = 1000         // keeps a lock within the size of a record
+	reservation     = clock.Second // how long a free lock is kept for each waiter
+	maxReservations = 3            // after this many, anyone may take a free lock
 )
 
 // Enqueue adds a waiter. It reports whether the queue has changed.
@@ -98,15 +98,16 @@ func (lock *Lock) position(id string) int {
 	return len(lock.Queue)
 }
 
-// IsTurnOf reports whether a caller may take the free lock, because those ahead have had their turns.
-func (lock *Lock) IsTurnOf(id string, now clock.Micros) bool {
-	wait := clock.Micros(min(lock.position(id), maxLockTurns)) * lockTurn
-	clockSetBack := now < lock.Freed-lockTurn
+// IsAvailableTo reports whether a caller may take the free lock, because the reservations of the waiters
+// ahead of it have expired.
+func (lock *Lock) IsAvailableTo(id string, now clock.Micros) bool {
+	wait := clock.Micros(min(lock.position(id), maxReservations)) * reservation
+	clockSetBack := now < lock.Freed-reservation
 	return wait == 0 || now >= lock.Freed+wait || clockSetBack
 }
 
-// QueueAfter returns the queue that remains when a caller takes the lock. It omits the waiters that have
-// missed their turns at a free lock, and those that are alive queue up again.
+// QueueAfter returns the queue that remains when a caller takes the lock. It omits the waiters whose
+// reservations have expired. Such a waiter joins the queue again if it is still alive.
 func (lock *Lock) QueueAfter(id string) []string {
 	rest := lock.Queue
 	if lock.Claim == "" {

@@ -44,7 +44,8 @@ type repeats struct {
 // observe counts an event if it is a failure, and marks it if a summary will stand for it.
 func (r *repeats) observe(event *jobtype.Event) {
 	retried := event.Kind == jobtype.EventRetry && !event.Tried.Snoozed
-	failed := event.Kind == jobtype.EventEnded && event.Outcome.Kind != jobtype.Succeeded && !(event.ByRequest && event.Outcome.Kind == jobtype.Cancelled)
+	unsuccessful := event.Kind == jobtype.EventEnded && event.Outcome.Kind != jobtype.Succeeded
+	failed := unsuccessful && (!event.ByRequest || event.Outcome.Kind != jobtype.Cancelled)
 	if !retried && !failed {
 		return
 	}

@@ -101,7 +101,7 @@ func (c *Client) stepRequests(ctx context.Context, requests []*Request, stripes 
 	sent = make([]*Request, 0, len(requests))
 	ops = make([]storetype.Op, 0, len(requests))
 	seen := make(map[string]bool, len(requests))
-	days := c.NewCalendars(ctx)
+	days := c.NewCalendarCache(ctx)
 	for i, req := range requests {
 		recs[i].Key = keys[i]
 		recs[i].Stripe = keyspace.StripeOf(keys[i], stripes)

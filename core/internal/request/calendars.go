@@ -47,7 +47,7 @@ func (req *Request) resolveDays() error {
 // calendars changed concurrently.
 func (c *Client) recheckCalendars(ctx context.Context, requests ...*Request) error {
 	usesCalendars := func(event step.Event) bool { return event.Job != nil && len(event.Job.DaysOff) > 0 }
-	var looked *calendarCache // the last cache checked; requests in a batch share one cache
+	var looked *CalendarCache // the last cache checked; requests in a batch share one cache
 	changed := false
 	for _, req := range requests {
 		if req.Err != nil || !slices.ContainsFunc(req.Events, usesCalendars) {
@@ -71,8 +71,8 @@ func (c *Client) recheckCalendars(ctx context.Context, requests ...*Request) err
 	return nil
 }
 
-// A calendarCache reads calendars for requests that put jobs. It reads each calendar only once.
-type calendarCache struct {
+// A CalendarCache reads calendars for requests that put jobs. It reads each calendar only once.
+type CalendarCache struct {
 	get   func(storetype.GetQuery) ([]storetype.Record, error)
 	known map[string]knownCalendar
 }
@@ -83,8 +83,9 @@ type knownCalendar struct {
 	days    []jobtype.DayOff
 }
 
-func (c *Client) NewCalendars(ctx context.Context) *calendarCache {
-	return &calendarCache{get: func(q storetype.GetQuery) ([]storetype.Record, error) { return c.store.Get(ctx, q) }}
+// NewCalendarCache returns an empty cache that reads with ctx.
+func (c *Client) NewCalendarCache(ctx context.Context) *CalendarCache {
+	return &CalendarCache{get: func(q storetype.GetQuery) ([]storetype.Record, error) { return c.store.Get(ctx, q) }}
 }
 
 func calendarKeys(names []string) []string {
@@ -93,7 +94,7 @@ func calendarKeys(names []string) []string {
 
 // Resolve returns the job with the dates of its calendars excluded. It looks in assumed for
 // calendars that are not stored.
-func (c *calendarCache) Resolve(j *jobdef.Job, assumed []jobtype.Calendar) (*jobdef.Job, error) {
+func (c *CalendarCache) Resolve(j *jobdef.Job, assumed []jobtype.Calendar) (*jobdef.Job, error) {
 	if len(j.DaysOff) == 0 && j.FireSchedule().Exclusions().Empty() {
 		return j, nil
 	}
@@ -118,7 +119,7 @@ func (c *calendarCache) Resolve(j *jobdef.Job, assumed []jobtype.Calendar) (*job
 }
 
 // load reads the missing calendars into the cache.
-func (c *calendarCache) load(missing []string, assumed []jobtype.Calendar) error {
+func (c *CalendarCache) load(missing []string, assumed []jobtype.Calendar) error {
 	if len(missing) == 0 {
 		return nil
 	}
@@ -152,7 +153,7 @@ func (c *calendarCache) load(missing []string, assumed []jobtype.Calendar) error
 }
 
 // changed reports whether any cached calendar has changed in the store since it was read.
-func (c *calendarCache) changed() (bool, error) {
+func (c *CalendarCache) changed() (bool, error) {
 	if len(c.known) == 0 {
 		return false, nil
 	}
@@ -169,6 +170,7 @@ func (c *calendarCache) changed() (bool, error) {
 	return false, nil
 }
 
+// DecodeCalendar decodes the record of a calendar.
 func DecodeCalendar(r *storetype.Record) (jobtype.Calendar, error) {
 	var c jobtype.Calendar
 	if err := json.Unmarshal(r.Spec, &c); err != nil {

@@ -29,7 +29,7 @@ type Request struct {
 	Creates   bool                                   // MakeEvent may create the job
 	Deletes   bool                                   // MakeEvent only deletes the job, so it accepts an unreadable definition
 	InBulk    bool                                   // the outcomes are not stored, because so many would displace all other incidents
-	calendars *calendarCache                         // calendars of the jobs that the request puts
+	calendars *CalendarCache                         // calendars of the jobs that the request puts
 	Assumed   []jobtype.Calendar                     // calendars that a dry run would have created
 	Owner     *Owner                                 // set if the request comes from PutAll
 	Preview   bool                                   // the request is the dry run of a put
@@ -64,6 +64,7 @@ func (req *Request) forgetRejected() {
 	req.unreported = nil
 }
 
+// New returns a request that applies one event to the job with the given ID.
 func New(verb, id string, event step.Event) *Request {
 	req := &Request{Verb: verb, Id: id, requestID: keyspace.NewID()}
 	event.RequestID = req.requestID
@@ -89,12 +90,16 @@ func NewForJob(verb, id string, makeEvent func(*jobdef.Spec, *step.State) (step.
 	return req
 }
 
+// Wrap adds the operation and the job's ID to an error, which may be nil.
 func (req *Request) Wrap(err error) error {
 	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("%s job %q: %w", req.Verb, req.Id, err)
 }
+
+// Version returns the version of the record that MakeEvent sees.
+func (req *Request) Version() uint64 { return req.rec.Version }
 
 // read decodes the job's current record into the request.
 func (req *Request) read(rec *storetype.Record) error {

@@ -74,7 +74,7 @@ func (c *Client) attempt(ctx context.Context, req *Request, stripes int) error {
 	if err := req.read(&rec); err != nil {
 		return err
 	}
-	req.calendars = c.NewCalendars(ctx)
+	req.calendars = c.NewCalendarCache(ctx)
 
 	applied := slices.Contains(req.State.RequestIDs, req.requestID) || req.appliedBeforeSeal()
 	if applied || req.unreported.produced(&rec) {
@@ -164,7 +164,7 @@ func (c *Client) createUnread(ctx context.Context, req *Request, stripes int) er
 
 	key := keyspace.JobPrefix + req.Id
 	req.rec = storetype.Record{Key: key, Stripe: keyspace.StripeOf(key, stripes)}
-	req.calendars = c.NewCalendars(ctx)
+	req.calendars = c.NewCalendarCache(ctx)
 	op, ok := req.step(env, authz.Of(ctx))
 	if !ok {
 		req.Err = nil // the result may be different for an existing job

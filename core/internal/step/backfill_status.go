@@ -5,6 +5,7 @@ import (
 	"github.com/belfry-io/belfry/core/jobtype"
 )
 
+// BackfillsOf describes the backfills that are in progress.
 func BackfillsOf(spec *jobdef.Spec, state *State) []jobtype.Fill {
 	var backfills []jobtype.Fill
 	for _, f := range state.Backfills {

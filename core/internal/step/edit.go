@@ -39,10 +39,10 @@ func (s *stepper) put(event *Event) bool {
 	}
 	j.Schedule = jobtype.Schedule(j.FireSchedule().Kept())
 
+	if exists && event.ReuseID && len(s.state.Runs) == 0 && !s.state.AwaitsRun(s.spec) {
+		return s.define(s.replacementOf(&j), event)
+	}
 	if exists {
-		if event.ReuseID && len(s.state.Runs) == 0 && !s.state.AwaitsRun(s.spec) {
-			return s.define(s.replacementOf(&j), event)
-		}
 		if event.Create {
 			s.effects.Err = errs.ErrExists
 			return true
@@ -131,7 +131,7 @@ func (s *stepper) define(next *jobdef.Spec, event *Event) bool {
 		s.retire("rescheduled", func(r *Run) bool { return !r.Manual() || event.Task })
 	}
 
-	if moved {
+	if exists && moved {
 		s.pinBackfills()
 	}
 	s.prepareInterval(next)

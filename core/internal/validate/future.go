@@ -15,6 +15,7 @@ func CheckEndsInFuture(until time.Time, now clock.Micros) error {
 	return ErrInThePast("until", until)
 }
 
+// ErrInThePast returns the error for a field whose time has passed.
 func ErrInThePast(field string, t time.Time) error {
 	return &storetype.FieldError{Field: field, Problem: t.Format(time.RFC3339) + " is in the past", Remedy: "use a future time, or omit it"}
 }
