@@ -31,7 +31,7 @@
 //   - [Scheduler.Handle] registers a [Handler], and a [Kind] does so with a typed payload. A [Run]
 //     gives the handler its payload and its logger.
 //   - A [Job] names a handler, a [Schedule] such as [Every] or [Cron], and its policies.
-//     [Scheduler.Put] stores jobs, and [Scheduler.Sync] also deletes the jobs that left the list.
+//     [Scheduler.Put] stores jobs, and [Scheduler.Sync] also deletes the jobs that are no longer declared.
 //   - [Scheduler.Enqueue] stores a [Task], which runs once. [Scheduler.WaitTask] returns its [Outcome].
 //   - [Scheduler.WithLock] runs a function under a distributed lock.
 //   - [Retry] sets how a failed run is repeated. A handler prevents the retry with [Permanent], and
@@ -49,8 +49,11 @@
 //		err := s.WithLock(ctx, "leader", func(ctx context.Context, token uint64) error {
 //			return lead(ctx) // must return when ctx ends
 //		})
-//		log.Print("not the leader: ", err)
-//		time.Sleep(time.Second)
+//		select {
+//		case <-ctx.Done():
+//		case <-time.After(time.Second):
+//			log.Print("leadership has ended; error: ", err)
+//		}
 //	}
 //
 // Package jobtype documents the fields of a Job, its policies and its results. Package belfrytest

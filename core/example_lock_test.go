@@ -78,8 +78,11 @@ func ExampleScheduler_WithLock_leaderElection() {
 		err := s.WithLock(ctx, "leader", func(ctx context.Context, token uint64) error {
 			return lead(ctx, token) // returns when ctx ends
 		})
-		log.Print("not the leader: ", err)
-		time.Sleep(time.Second)
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+			log.Print("leadership has ended; error: ", err)
+		}
 	}
 	// Output:
 	// this process is the leader

@@ -21,7 +21,7 @@ func (l *Lock) Token() uint64 { return l.hold.Token() }
 
 // Context returns a context that is cancelled before anyone else can acquire the lock. Do the protected
 // work under this context. If the lock is lost, for example because the store was unreachable for
-// almost [Options.SessionTTL] or [Scheduler.Run] has returned, the cause is [ErrSessionLost].
+// almost [Options.SessionTTL], the cause is [ErrSessionLost].
 func (l *Lock) Context() context.Context { return l.hold.Context() }
 
 // Unlock cancels the lock's context and releases the lock, even if ctx has ended. It returns
@@ -35,12 +35,12 @@ func (l *Lock) Unlock(ctx context.Context) error {
 }
 
 // Lock acquires the named distributed lock. It blocks until the lock is free or ctx is done, and also
-// waits while the store is unreachable. An unlocked lock goes to the process that has waited
+// waits while the store is unreachable. A free lock goes to the process that has waited
 // longest. A lock is free once its holder has unlocked it, or has been dead for [Options.SessionTTL].
 //
-// Any Scheduler can hold locks, whether or not [Scheduler.Run] is in progress. Locks are not reentrant,
-// so they also exclude the goroutines of one process from each other. [Scheduler.WithLock] is the
-// simplest way to use one.
+// Any Scheduler can hold locks. A lock that Lock returns during [Scheduler.Run] is lost when Run ends,
+// so prefer [Scheduler.WithLock]. Locks are not reentrant, so they also exclude the goroutines of one
+// process from each other.
 //
 // The name can be at most 200 characters long. It may contain ASCII letters, digits, ".", "_", "/",
 // ":", "@" and "-". Lock returns [ErrInvalid] if the name is invalid.
@@ -56,12 +56,13 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 }
 
 // WithLock waits for the named lock like [Scheduler.Lock], calls fn with the lock's fencing token, and
-// then releases the lock. The context of fn is cancelled when ctx ends or the lock is lost.
+// then releases the lock. The context of fn is cancelled when ctx ends or the lock is lost. The end of
+// [Scheduler.Run] does not affect the lock, so fn has time to clean up during a shutdown.
 //
 // WithLock returns the error of fn. If the lock was lost before fn returned, the error also matches
 // [ErrSessionLost]. The package comment shows a leader election.
 func (s *Scheduler) WithLock(ctx context.Context, name string, fn func(ctx context.Context, token uint64) error) (err error) {
-	l, err := s.Lock(ctx, name)
+	l, err := acquire(ctx, name, s.locks.Lease)
 	if err != nil {
 		return err
 	}

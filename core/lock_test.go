@@ -152,33 +152,42 @@ func TestLockOutlastsItsCallAndEndsWithUnlock(t *testing.T) {
 	})
 }
 
+// queueUp lets n processes wait for the lock "l", one after the other, and hold it for 10 ms. The result waits
+// for them, and returns their numbers in the order in which they held the lock.
+func queueUp(c *clustertest.Cluster, locker newLocker, n int) func() []int {
+	var order []int
+	var waiting sync.WaitGroup
+	for i := range n {
+		s := locker()
+		waiting.Go(func() {
+			err := s.WithLock(c.T.Context(), "l", func(context.Context, uint64) error {
+				c.Mu.Lock()
+				order = append(order, i)
+				c.Mu.Unlock()
+				bubble.Sleep(10 * time.Millisecond)
+				return nil
+			})
+			if err != nil {
+				c.T.Error(err)
+			}
+		})
+		passFakeTime(130 * time.Millisecond)
+	}
+	return func() []int {
+		waiting.Wait()
+		return order
+	}
+}
+
 func TestLockPassesOnQuicklyAndInOrder(t *testing.T) {
 	withLockers(t, func(t *testing.T, c *clustertest.Cluster, locker newLocker) {
 		const holders = 20
 		first := mustLock(c, locker(), "l")
-		var order []int
-		var waiting sync.WaitGroup
-		for i := range holders {
-			s := locker()
-			waiting.Go(func() {
-				err := s.WithLock(t.Context(), "l", func(context.Context, uint64) error {
-					c.Mu.Lock()
-					order = append(order, i)
-					c.Mu.Unlock()
-					bubble.Sleep(10 * time.Millisecond)
-					return nil
-				})
-				if err != nil {
-					t.Error(err)
-				}
-			})
-			passFakeTime(30 * time.Millisecond)
-		}
+		order := queueUp(c, locker, holders)
 		began := time.Now()
 		c.Must(first.Unlock(t.Context()))
-		waiting.Wait()
-		if took := time.Since(began); took > 500*time.Millisecond || len(order) != holders || !slices.IsSorted(order) {
-			t.Errorf("the holders took %v of simulated time, in the order %v", took, order)
+		if got := order(); time.Since(began) > 500*time.Millisecond || len(got) != holders || !slices.IsSorted(got) {
+			t.Errorf("the holders took %v of simulated time, in the order %v", time.Since(began), got)
 		}
 	})
 }
@@ -380,5 +389,41 @@ func TestImpatientCallersGetTheLockOfADeadClient(t *testing.T) {
 			}
 		}
 		t.Errorf("the last call returned %v", err)
+	})
+}
+
+func TestLeaderKeepsItsLockWhileItCleansUp(t *testing.T) {
+	clustertest.WithPods(t, 2, nil, func(t *testing.T, c *clustertest.Cluster) {
+		ctx, shutDown := context.WithCancel(t.Context())
+		var cleanedUp atomic.Bool
+		result := make(chan error)
+		go func() {
+			result <- c.Pods[0].WithLock(ctx, "leader", func(ctx context.Context, _ uint64) error {
+				<-ctx.Done()
+				bubble.Sleep(30 * time.Second)
+				cleanedUp.Store(true)
+				return nil
+			})
+		}()
+		passFakeTime(time.Second)
+		shutDown()
+		c.ShutDown(c.Pods[0])
+		next := mustLock(c, c.Pods[1].Scheduler, "leader")
+		if early, err := !cleanedUp.Load(), <-result; early || err != nil {
+			t.Errorf("the next leader started too early: %t; WithLock returned %v", early, err)
+		}
+		c.Must(next.Unlock(t.Context()))
+	})
+}
+
+func TestLockOfADeadHolderGoesToTheFirstWaiter(t *testing.T) {
+	withLockers(t, func(t *testing.T, c *clustertest.Cluster, locker newLocker) {
+		var cut atomic.Bool
+		mustLock(c, locker(cutWhile(&cut)), "l")
+		order := queueUp(c, locker, 8)
+		cut.Store(true)
+		if got := order(); len(got) != 8 || !slices.IsSorted(got) {
+			t.Errorf("the waiters got the lock in the order %v", got)
+		}
 	})
 }

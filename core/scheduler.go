@@ -47,6 +47,8 @@ type Scheduler struct {
 	debounced debounceQueue
 	taskIDs   keyspace.TaskIDs
 
+	failureJobs sync.Map // the IDs in Task.OnFailure whose jobs are known to exist
+
 	mu       sync.Mutex
 	handlers map[string]Handler
 	ran      bool

@@ -7,5 +7,6 @@ import "github.com/belfry-io/belfry/core/storetype"
 // optional interfaces, and can override any of their methods.
 //
 // The calls of a method that the wrapper does not override go directly to the wrapped store. A wrapper that
-// changes keys or data must therefore override them, or embed the store under another type name.
+// changes keys or data must therefore override those methods. To hide them instead, embed an interface
+// of your own, such as "type hidden interface{ core.Store }".
 func As[T any](store Store) (T, bool) { return storetype.As[T](store) }

@@ -77,14 +77,14 @@ type SyncResult struct {
 //   - Sync is called before Run, and all pods that declared the set have stopped.
 //   - The Scheduler whose declaration is in effect passes the older declaration to Sync.
 //
-// A release that fails before Run removes and renames nothing, because Sync leaves that to Run. Only a
-// Scheduler without handlers does it at once, unless a running pod declares the set. A removed job gets its
-// pause back if it is declared again.
-//
-// A pod never runs a declared job with the payload of another release. While such a release's declaration
-// is in effect, the pod uses the payloads that it has declared itself, and leaves new jobs to the other pods.
-//
 // This order alone decides which definition applies, so Sync ignores [jobtype.Job.Revision].
+//
+// Jobs are removed and renamed when Run starts, so a release that fails earlier leaves them in place. A
+// Scheduler without handlers removes and renames jobs during Sync, unless a running pod has another
+// declaration of the set. A paused job that is removed and declared again is paused again.
+//
+// A pod never runs a declared job with the payload of another release. While another release's declaration
+// is in effect, the pod uses the payloads that it has declared itself, and does not run the new jobs.
 //
 // While Run is in progress, the pod finishes an interrupted Sync in the background. The pod also
 // applies its declaration again if the store is emptied or rolled back.

@@ -58,10 +58,11 @@ type Task struct {
 	GroupRate  Rate              `json:"group_rate,omitzero"`
 	Labels     map[string]string `json:"labels,omitempty"`
 
-	// OnFailure lists the jobs to run once the task has failed for good, whether through an error, a
+	// OnFailure lists the jobs to run once the task has failed permanently, through an error, a
 	// timeout, its Deadline or the loss of its pod. Each job runs once for each failure, even after a
-	// crash. Give such a job the schedule [Manual]. Its [Run.After] has the job ID of the task, for which
-	// [Scheduler.Job] returns the payload and the outcome.
+	// crash. The job must exist, and usually has the schedule [Manual]. Its [Run.After] has the job ID of the
+	// task, for which [Scheduler.Job] returns the payload and the outcome. A task with UniqueWhileUnfinished or
+	// Debounce can have OnFailure only if it has no payload, because the next Enqueue would replace that.
 	OnFailure []string `json:"on_failure,omitempty"`
 
 	// Ordered makes the later tasks with the same Group, Queue and Priority wait until this task has
@@ -222,6 +223,7 @@ func (t *Task) validDefinition(ids *keyspace.TaskIDs, now clock.Micros) (*jobdef
 		c.Field("unique_while_unfinished", "the task has no ID that could be unique", "set id as well")
 	}
 	t.checkDebounce(&c)
+	t.checkOnFailure(&c)
 	c.Add(checkStartBeforeDeadline(t.At, t.Deadline))
 
 	if t.Handler == "" {

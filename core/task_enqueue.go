@@ -51,7 +51,7 @@ func (s *Scheduler) enqueue(ctx context.Context, task *Task, ticket *request.Sha
 	allowed := err == nil && access.AllowsJob(admintype.RoleEditor, job) && access.AllowsStoringID(job.ID)
 	if allowed {
 		s.noteQueue(job)
-		err = s.registerQueue(ctx, job.QueueName())
+		err = errors.Join(s.requireOnFailureJobs(ctx, task), s.registerQueue(ctx, job.QueueName()))
 	}
 	if err != nil {
 		return Enqueued{}, fmt.Errorf("enqueue task: %w", err)

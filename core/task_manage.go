@@ -117,7 +117,7 @@ var errTaskFinished = fmt.Errorf("pending task %w: the task has already finished
 func errOwnID() error {
 	return &FieldError{
 		Field:   "id",
-		Problem: "the ID does not name the task's handler",
+		Problem: "the handler is missing",
 		Remedy:  "use the job ID HANDLER" + keyspace.TaskMark + "ID, which Enqueue and TaskID return",
 	}
 }

@@ -107,3 +107,20 @@ func TestOnFailureMissesNoneOfManyFailures(t *testing.T) {
 		t.Logf("the dead letters took %v of simulated time", time.Since(c.Ran("")[0].At))
 	})
 }
+
+func TestTaskThatCouldLoseItsDeadLetterIsRejected(t *testing.T) {
+	clustertest.WithCluster(t, func(t *testing.T, c *clustertest.Cluster) {
+		c.Put(clustertest.Manual("dead-letter"))
+		for _, task := range []core.Task{
+			{OnFailure: []string{"dead-letter", "misspelled"}},
+			{OnFailure: []string{"dead-letter"}, Payload: core.JSON(1), UniqueWhileUnfinished: true},
+			{OnFailure: []string{"dead-letter"}, Payload: core.JSON(1), Debounce: time.Second},
+		} {
+			task.Handler, task.ID = "work", "a"
+			_, err := c.Client().Enqueue(t.Context(), task)
+			if field, ok := errors.AsType[*core.FieldError](err); !ok || field.Field != "on_failure" {
+				t.Errorf("%+v: got %v", task, err)
+			}
+		}
+	})
+}

@@ -91,9 +91,11 @@ func TestUniqueTaskRunsOnceForEachAcceptedEnqueue(t *testing.T) {
 func TestReplacedTaskStillReportsItsFailure(t *testing.T) {
 	clustertest.WithPods(t, 2, failAsNamed, func(t *testing.T, c *clustertest.Cluster) {
 		c.Put(clustertest.Manual("dead-letter"))
-		task := core.Task{ID: "same", UniqueWhileUnfinished: true, OnFailure: []string{"dead-letter"}, Labels: map[string]string{"end": "permanent"}}
+		task := core.Task{Handler: "work", ID: "same", UniqueWhileUnfinished: true, OnFailure: []string{"dead-letter"}, Labels: map[string]string{"end": "permanent"}}
 		for range 20 {
-			_, err := c.Client().WaitTask(t.Context(), c.Enqueue(task).Job)
+			enqueued, err := c.Client().Enqueue(t.Context(), task)
+			c.Must(err)
+			_, err = c.Client().WaitTask(t.Context(), enqueued.Job)
 			c.Must(err)
 		}
 		passFakeTime(time.Minute)

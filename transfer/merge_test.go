@@ -63,7 +63,7 @@ func TestMergeDoesNotRenewARevokedToken(t *testing.T) {
 
 func TestMergedJobIsPrunedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		ctx, s, jobs := t.Context(), newSite(t, core.Options{}), []core.Job{job("a", core.Manual(), ""), job("b", core.Manual(), "")}
+		ctx, s, jobs := t.Context(), newSite(t, core.Options{}).start(), []core.Job{job("a", core.Manual(), ""), job("b", core.Manual(), "")}
 		_, err := s.Sync(ctx, "set", jobs, nil)
 		must(t, err)
 		file := s.backup()

@@ -36,7 +36,7 @@ type LockTrial struct {
 // ended, every lock must become available again.
 func (trial LockTrial) Run(t *testing.T) {
 	t.Helper()
-	model := &lockModel{t: t, last: map[string]*core.Lock{}}
+	model := &lockModel{t: t, last: map[string]holder{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var processes sync.WaitGroup
@@ -77,7 +77,7 @@ func (trial LockTrial) acquireAll(t *testing.T, model *lockModel) {
 		callers.Go(func() {
 			lock, err := s.Lock(ctx, lockName(i))
 			if err == nil {
-				model.acquire(lockName(i), lock)
+				model.acquire(lock.Context(), lockName(i), lock.Token())
 				err = lock.Unlock(ctx)
 			}
 			if err != nil {
@@ -95,27 +95,32 @@ type lockModel struct {
 	t *testing.T
 
 	mu        sync.Mutex
-	last      map[string]*core.Lock
+	last      map[string]holder
 	acquired  int
 	takeovers int
 }
 
-func (m *lockModel) acquire(name string, lock *core.Lock) {
+type holder struct {
+	ctx   context.Context //nolint:containedctx // represents the hold's validity
+	token uint64
+}
+
+func (m *lockModel) acquire(ctx context.Context, name string, token uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	last := m.last[name]
 	switch {
-	case lock.Context().Err() != nil: // the caller has stalled, and must not use the lock
+	case ctx.Err() != nil: // the caller has stalled, and must not use the lock
 		return
-	case last == nil:
-	case last.Context().Err() == nil:
-		m.t.Errorf("%s has two holders, with the tokens %d and %d", name, last.Token(), lock.Token())
-	case lock.Token() <= last.Token():
-		m.t.Errorf("%s has the token %d after the token %d", name, lock.Token(), last.Token())
-	case errors.Is(context.Cause(last.Context()), core.ErrSessionLost):
+	case last.ctx == nil:
+	case last.ctx.Err() == nil:
+		m.t.Errorf("%s has two holders, with the tokens %d and %d", name, last.token, token)
+	case token <= last.token:
+		m.t.Errorf("%s has the token %d after the token %d", name, token, last.token)
+	case errors.Is(context.Cause(last.ctx), core.ErrSessionLost):
 		m.takeovers++
 	}
-	m.last[name] = lock
+	m.last[name] = holder{ctx, token}
 	m.acquired++
 }
 
@@ -170,24 +175,31 @@ func (p *lockProcess) live(ctx context.Context, store core.Store, random *rand.R
 // compete tries to acquire a lock, and holds it for a while.
 func (p *lockProcess) compete(ctx context.Context, s *core.Scheduler, random *rand.Rand) {
 	name := lockName(random.IntN(lockNames))
-	acquire := s.Lock
-	if random.IntN(4) == 0 {
-		acquire = s.TryLock
-	}
-	patience, cancel := context.WithTimeout(ctx, upTo(random, 4*lockTTL))
-	defer cancel()
-	lock, err := acquire(patience, name)
-	if err != nil {
-		return
+	use := func(held context.Context, token uint64) error {
+		p.model.acquire(held, name, token)
+		longest := 20 * time.Millisecond
+		if random.IntN(8) == 0 {
+			longest = 3 * lockTTL
+		}
+		ctxtime.Sleep(ctx, upTo(random, longest)) // a holder may ignore the loss of its lock
+		return nil
 	}
 
-	p.model.acquire(name, lock)
-	longest := 20 * time.Millisecond
-	if random.IntN(8) == 0 {
-		longest = 3 * lockTTL
+	// The errors do not matter, because the next acquisition shows whether a lock is free.
+	acquire := s.Lock
+	switch random.IntN(4) {
+	case 0:
+		_ = s.WithLock(ctx, name, use)
+		return
+	case 1:
+		acquire = s.TryLock
 	}
-	ctxtime.Sleep(ctx, upTo(random, longest)) // a holder may ignore the loss of its lock
-	_ = lock.Unlock(patience)                 // the next acquisition shows whether it has worked
+	limited, cancel := context.WithTimeout(ctx, upTo(random, 4*lockTTL))
+	defer cancel()
+	if lock, err := acquire(limited, name); err == nil {
+		_ = use(lock.Context(), lock.Token())
+		_ = lock.Unlock(limited)
+	}
 }
 
 func upTo(random *rand.Rand, d time.Duration) time.Duration {

@@ -35,6 +35,7 @@ type acquisition struct {
 	key    string
 	id     string // in the lock's queue, and in each claim
 	queues bool   // the caller waits for the lock
+	leases bool   // the caller wants a lease even in a pod
 	began  time.Duration
 	queued bool // the lock's queue may have the ID
 	holder holderWatch
@@ -82,11 +83,21 @@ func (m *Manager) TryLock(ctx context.Context, name string) (*Hold, error) {
 
 // Lock waits until it has acquired a lock. It also waits while the store is unreachable.
 func (m *Manager) Lock(ctx context.Context, name string) (*Hold, error) {
+	return m.newAcquisition(name).wait(ctx)
+}
+
+// Lease is like Lock, but never uses the pod's session, so the hold outlasts the pod's shutdown.
+func (m *Manager) Lease(ctx context.Context, name string) (*Hold, error) {
 	a := m.newAcquisition(name)
+	a.leases = true
+	return a.wait(ctx)
+}
+
+func (a *acquisition) wait(ctx context.Context) (*Hold, error) {
 	a.queues = true
 	ctx, cancel := context.WithCancel(ctx) // a context from outside a synctest bubble would stop simulated time
 	defer cancel()
-	l, leave := m.join(a.key)
+	l, leave := a.join(a.key)
 	defer leave()
 	select {
 	case l.turn <- struct{}{}:
@@ -190,7 +201,7 @@ func (a *acquisition) attempt(ctx context.Context) (*Hold, obstacle, error) {
 // newHold returns a hold that the store does not have yet. In a pod, it waits for the session.
 func (a *acquisition) newHold(ctx context.Context) (*Hold, error) {
 	h := &Hold{manager: a.Manager, key: a.key, tenure: context.WithoutCancel(ctx)}
-	for a.InRun.Load() && h.session == "" {
+	for !a.leases && a.InRun.Load() && h.session == "" {
 		if pod := a.requests.Pod.Load(); pod != nil {
 			if session, tenure, err := pod.Status().ValidSession(); err == nil {
 				h.session = session
@@ -231,6 +242,10 @@ func (a *acquisition) decide(ctx context.Context, h *Hold, r *record) (*storetyp
 	switch {
 	case err != nil:
 		return nil, none, err
+	case found == none && r.Claim != "" && r.Position(a.id) > 0: // the dead holder's lock is for an earlier waiter
+		r.Free(now)
+		a.queued = a.queues && r.Enqueue(a.id) || a.queued
+		return r.announce(), held, nil
 	case found == none:
 		return a.take(h, r, now), none, nil
 	case a.queues && r.Enqueue(a.id):

@@ -20,8 +20,8 @@ const (
 	cleanupTimeout = time.Second // for the writes after a caller has given up
 )
 
-// A Hold is one acquisition of a lock. It lasts as long as the pod's session. Outside a pod, it is a
-// lease, which the holder renews in the lock's record.
+// A Hold is one acquisition of a lock. It lasts as long as the pod's session. Without a session, it is
+// a lease, which the holder renews in the lock's record.
 type Hold struct {
 	manager *Manager
 	key     string

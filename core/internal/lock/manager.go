@@ -21,7 +21,7 @@ import (
 
 // A Manager acquires the locks of one Scheduler.
 type Manager struct {
-	// InRun is true while the Scheduler's Run is in progress. Its locks then use the pod's session.
+	// InRun is true while the Scheduler's Run is in progress. Lock and TryLock then use the pod's session.
 	InRun atomic.Bool
 
 	requests *request.Client

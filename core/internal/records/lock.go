@@ -90,8 +90,8 @@ func (lock *Lock) Dequeue(id string) bool {
 	return i >= 0
 }
 
-// position returns the number of waiters ahead of a caller, which need not be in the queue.
-func (lock *Lock) position(id string) int {
+// Position returns the number of waiters ahead of a caller, which need not be in the queue.
+func (lock *Lock) Position(id string) int {
 	if i := slices.Index(lock.Queue, id); i >= 0 {
 		return i
 	}
@@ -101,7 +101,7 @@ func (lock *Lock) position(id string) int {
 // IsAvailableTo reports whether a caller may take the free lock, because the reservations of the waiters
 // ahead of it have expired.
 func (lock *Lock) IsAvailableTo(id string, now clock.Micros) bool {
-	wait := clock.Micros(min(lock.position(id), maxReservations)) * reservation
+	wait := clock.Micros(min(lock.Position(id), maxReservations)) * reservation
 	clockSetBack := now < lock.Freed-reservation
 	return wait == 0 || now >= lock.Freed+wait || clockSetBack
 }
@@ -109,11 +109,7 @@ func (lock *Lock) IsAvailableTo(id string, now clock.Micros) bool {
 // QueueAfter returns the queue that remains when a caller takes the lock. It omits the waiters whose
 // reservations have expired. Such a waiter joins the queue again if it is still alive.
 func (lock *Lock) QueueAfter(id string) []string {
-	rest := lock.Queue
-	if lock.Claim == "" {
-		rest = rest[lock.position(id):]
-	}
-	return slices.DeleteFunc(slices.Clone(rest), func(other string) bool { return other == id })
+	return lock.Queue[min(lock.Position(id)+1, len(lock.Queue)):]
 }
 
 // IsAway reports whether the lock may be held through another store.
