@@ -59,7 +59,7 @@ func (a *syncAttempt) renames() map[string]string {
 
 // rename moves jobs to their new IDs. It returns the former ID of each job that still has to move, because
 // the job is running or mayDelete is false.
-func (a *syncAttempt) rename(ctx context.Context, mayDelete bool) (postponed map[string]string, err error) {
+func (a *syncAttempt) rename(ctx context.Context, mayDelete bool) (postponed map[string]string, err error) { //nolint:revive // the reads are the same
 	renames := a.renames()
 	for _, id := range slices.Sorted(maps.Keys(renames)) {
 		former := renames[id]

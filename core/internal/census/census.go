@@ -250,6 +250,8 @@ func (c *Census) manyChanges() bool { return c.Done != nil && c.Changes > c.Done
 
 // Decode returns nil if the record does not exist. A corrupt record counts as empty, because
 // the next pass rebuilds it.
+//
+//nolint:musttag // a Rate encodes itself
 func Decode(rec *storetype.Record) (*Census, error) {
 	if rec.Version == 0 {
 		return nil, nil //nolint:nilnil // documented above

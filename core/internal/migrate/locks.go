@@ -136,9 +136,10 @@ type leaseRenewal struct {
 // leaseMayLast reports whether the latest renewal of a lease was first seen less than twice its length ago.
 // The margin covers stale reads, and the local clock cannot jump as the store's can.
 func (m *migrator) leaseMayLast(lock *records.Lock) bool {
-	seen, _ := m.renewals.LoadOrStore(leaseRenewal{lock.Claim, lock.Renewed}, time.Now())
-	since, _ := seen.(time.Time)
-	return time.Since(since) < 2*lock.Lease.Duration()
+	now := m.from.clock.Now().Mono
+	seen, _ := m.renewals.LoadOrStore(leaseRenewal{lock.Claim, lock.Renewed}, now)
+	since, _ := seen.(time.Duration)
+	return now-since < 2*lock.Lease.Duration()
 }
 
 // decodeLocks decodes the records of one lock in both stores.

@@ -57,7 +57,7 @@ type migrator struct {
 	incidentsRead  atomic.Int64 // when the source's incident log was last read
 	sessions       sessionWatch // of the source
 	targetSessions sessionWatch
-	renewals       sync.Map // maps each leaseRenewal to the time when it was first seen
+	renewals       sync.Map // maps each leaseRenewal to the monotonic time when it was first seen
 
 	mu      sync.Mutex
 	pending map[string]string // keys to try again, each with a description if something must end first
