@@ -26,6 +26,9 @@ type internals struct {
 	Status func(version uint64, spec *jobdef.Spec, state *step.State, pods map[string]string) JobStatus
 	Pods   func([]*fleet.Peer) []Pod
 
+	// Admin holds the Scheduler's *admin.Client, so that all of its users share one cache of tokens.
+	Admin atomic.Value
+
 	// The pod publishes the results of these functions with each heartbeat.
 	Archive  atomic.Pointer[func() admintype.ArchiveStatus]
 	Problems atomic.Pointer[func() []string]

@@ -52,13 +52,16 @@ type Notifier struct {
 // same store. New returns an error if the configuration is invalid, and logs each of
 // [Config.Warnings] to [Config.Logger].
 func New(store core.Store, s *core.Scheduler, config *Config) (*Notifier, error) {
-	n := &Notifier{store: store, s: admin.New(s), config: *config, client: &http.Client{
+	n := &Notifier{store: store, config: *config, client: &http.Client{
 		Timeout:   sendTimeout,
 		Transport: httponce.Transport(),
 		// Do not follow redirects. A redirected POST loses its body but would still count as
 		// delivered.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
+	if s != nil { // a test of webhooks and mail needs no scheduler
+		n.s = admin.New(s)
+	}
 	n.config.Receivers = slices.Clone(config.Receivers)
 	if err := n.config.check(); err != nil {
 		return nil, fmt.Errorf("notify: %w", err)

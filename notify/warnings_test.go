@@ -5,9 +5,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-
-	"github.com/belfry-io/belfry/backend/memory"
-	"github.com/belfry-io/belfry/core"
 )
 
 // The test is not parallel, because it redirects the default logger.
@@ -20,7 +17,7 @@ func TestNewLogsTheWarnings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := newWithoutPods(c); err != nil {
+	if _, err := New(nil, nil, c); err != nil {
 		t.Fatal(err)
 	}
 	if got := logged.String(); strings.Count(got, "has no name") != 1 {
@@ -30,19 +27,10 @@ func TestNewLogsTheWarnings(t *testing.T) {
 	logged.Reset()
 	var own strings.Builder
 	c.Logger = slog.New(slog.NewTextHandler(&own, nil))
-	if _, err := newWithoutPods(c); err != nil {
+	if _, err := New(nil, nil, c); err != nil {
 		t.Fatal(err)
 	}
 	if logged.Len() > 0 || strings.Count(own.String(), "has no name") != 1 {
 		t.Errorf("the default logger got %q and Config.Logger got %q, want one warning in the latter", logged.String(), own.String())
 	}
-}
-
-func newWithoutPods(c *Config) (*Notifier, error) {
-	store := memory.New()
-	s, err := core.New(store, nil)
-	if err != nil {
-		return nil, err
-	}
-	return New(store, s, c)
 }

@@ -87,8 +87,14 @@ func (q *request) retryTask() (any, error) {
 // withPathHint explains how to find a task if the client seems to have omitted its handler. A scope
 // can refuse such an ID although it includes the task.
 func (q *request) withPathHint(err error) error {
-	if (errors.Is(err, core.ErrNotFound) || errors.Is(err, core.ErrForbidden)) && !strings.Contains(q.id(), jobfield.TaskMark) {
-		return fmt.Errorf("%w; use the task's full ID, which GET /tasks?prefix=ID returns", err)
+	const hint = "use the task's full ID, which GET /tasks?prefix=ID returns"
+	invalid, _ := errors.AsType[*core.FieldError](err)
+	switch {
+	case strings.Contains(q.id(), jobfield.TaskMark):
+	case invalid != nil && invalid.Field == "id":
+		return &core.FieldError{Field: invalid.Field, Problem: invalid.Problem, Remedy: hint}
+	case errors.Is(err, core.ErrNotFound), errors.Is(err, core.ErrForbidden):
+		return fmt.Errorf("%w; %s", err, hint)
 	}
 	return err
 }

@@ -215,6 +215,6 @@ func TestWaitForOutcome(t *testing.T) {
 		if took := time.Since(start); took > outcomeWait+4*time.Second {
 			t.Errorf("the outcome arrived after %v", took)
 		}
-		b.want(404, "GET /tasks?prefix=ID", "GET", "tasks/a/outcome", "")
+		b.want(422, "GET /tasks?prefix=ID", "GET", "tasks/a/outcome", "")
 	})
 }

@@ -74,7 +74,7 @@ func TestTaskLifecycle(t *testing.T) {
 		b.want(404, "already finished", "DELETE", path, "")
 
 		b.want(201, "work~later", "POST", "tasks", `{"handler": "work", "id": "later", "at": "2001-01-01T00:00:00Z"}`)
-		b.want(404, "GET /tasks?prefix=ID", "DELETE", "tasks/later", "")
+		b.want(422, "GET /tasks?prefix=ID", "DELETE", "tasks/later", "")
 		b.want(204, "", "DELETE", "tasks/work,later", "")
 		b.want(404, "", "GET", "jobs/work,later", "")
 

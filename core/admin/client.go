@@ -26,8 +26,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/storeio"
 )
 
-// A Client manages a cluster. It also has all methods of its Scheduler. It caches the tokens that it has
-// read, so keep one Client instead of creating one for each request.
+// A Client manages a cluster. It also has all methods of its Scheduler.
 type Client struct {
 	*core.Scheduler
 
@@ -40,11 +39,16 @@ type Client struct {
 	fewJobs  atomic.Bool // the last survey could read all jobs
 }
 
-// New returns a Client for the store of s, which need not be running.
+// New returns the Client of s, which need not be running. Every call for s returns the same Client.
 func New(s *core.Scheduler) *Client {
-	requests := s.Internals().Requests
+	internals := s.Internals()
+	requests := internals.Requests
 	records := requests.Records()
-	return &Client{Scheduler: s, store: s.Store(), clock: records.Clock, client: records, requests: requests, audit: requests.Audit()}
+	c := &Client{Scheduler: s, store: s.Store(), clock: records.Clock, client: records, requests: requests, audit: requests.Audit()}
+	if !internals.Admin.CompareAndSwap(nil, c) {
+		c, _ = internals.Admin.Load().(*Client)
+	}
+	return c
 }
 
 // Space reports how full the store is. It returns the zero Space if the store is not a
