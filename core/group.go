@@ -137,3 +137,6 @@ func (s *Scheduler) countWaiting(ctx context.Context, name string, group *semaph
 	}
 	return total, nil
 }
+
+// A GroupPlace is a slot of a concurrency group that is in use. See [admintype.GroupPlace].
+type GroupPlace = admintype.GroupPlace

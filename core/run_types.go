@@ -44,6 +44,12 @@ type Paused = jobtype.Paused
 // Progress is the part of a job's state that an export includes. See [jobtype.Progress].
 type Progress = jobtype.Progress
 
+// An Attempt describes one unsuccessful execution of a run. See [jobtype.Attempt].
+type Attempt = jobtype.Attempt
+
+// Output is the recent output of a run that is in progress. See [jobtype.Output].
+type Output = jobtype.Output
+
 // An Event describes something that a [Scheduler] did or observed. Its fields include the Kind, the
 // [Trigger], the [Outcome] and the handler's Err. See [jobtype.Event].
 type Event = jobtype.Event

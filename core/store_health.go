@@ -26,3 +26,6 @@ type RaftMember struct {
 	Healthy bool   // the member is known to be reachable and to accept log entries
 	Lag     uint64 // committed entries that the member had not applied at its latest report
 }
+
+// Space reports how full the store is. It returns the zero Space if the store is not a [SpaceReporter].
+func (s *Scheduler) Space(ctx context.Context) (Space, error) { return s.requests.Space(ctx) }

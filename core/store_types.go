@@ -45,6 +45,12 @@ type SpaceReporter = storetype.SpaceReporter
 // Space describes how full a store is. See [storetype.Space].
 type Space = storetype.Space
 
+// SpaceCost describes how much space records take in a store. See [storetype.SpaceCost].
+type SpaceCost = storetype.SpaceCost
+
+// A MigrationPlan is the result of the function Migrate of package transfer. See [admintype.MigrationPlan].
+type MigrationPlan = admintype.MigrationPlan
+
 // MigrateOptions configures the function Migrate of package transfer. See [admintype.MigrateOptions].
 type MigrateOptions = admintype.MigrateOptions
 

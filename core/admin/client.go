@@ -16,7 +16,6 @@
 package admin
 
 import (
-	"context"
 	"sync/atomic"
 
 	"github.com/belfry-io/belfry/core"
@@ -50,7 +49,3 @@ func New(s *core.Scheduler) *Client {
 	}
 	return c
 }
-
-// Space reports how full the store is. It returns the zero Space if the store is not a
-// [core.SpaceReporter].
-func (c *Client) Space(ctx context.Context) (core.Space, error) { return c.requests.Space(ctx) }

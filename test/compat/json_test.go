@@ -30,6 +30,7 @@ func lacks(path string, before, after any, same bool, changing ...string) []stri
 			v, ok := a[name]
 			switch {
 			case !ok && (slices.Contains(loadFields, name) || isDeliberate(path+"."+name)):
+			case !ok && name == "finished" && a["ending"] == true: // the field's name while the last run is unfinished
 			case !ok:
 				all = append(all, path+"."+name+" is gone")
 			case slices.Contains(changing, name):

@@ -12,6 +12,7 @@ import (
 	"github.com/belfry-io/belfry/core/internal/fleet"
 	"github.com/belfry-io/belfry/core/internal/jobdef"
 	"github.com/belfry-io/belfry/core/internal/keyspace"
+	"github.com/belfry-io/belfry/core/internal/meta"
 	"github.com/belfry-io/belfry/core/internal/step"
 	"github.com/belfry-io/belfry/core/internal/storeio"
 	"github.com/belfry-io/belfry/core/internal/taskindex"
@@ -114,4 +115,15 @@ func (c *Client) LanesIdleFor(ctx context.Context, least time.Duration) (time.Du
 	}
 	next, err := index.NextWork(ctx, now+clock.FromDuration(least))
 	return min(next-now, clock.FromDuration(validate.MaxDuration)).Duration(), err
+}
+
+// OlderPods returns the names of the pods with a session that are too old for the latest format.
+func (c *Client) OlderPods(ctx context.Context) (names []string, err error) {
+	peers, err := fleet.ListPeers(ctx, c.store)
+	for _, peer := range peers {
+		if !peer.Status.Supports(meta.LatestFormat) {
+			names = append(names, peer.Pod)
+		}
+	}
+	return names, err
 }

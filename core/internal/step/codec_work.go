@@ -8,14 +8,14 @@ import (
 )
 
 // storedWorks holds the Work of the recent outcomes that are not regular, by fire time. It is a top-level
-// field of the state.
-type storedWorks map[clock.Micros]jobtype.Work
+// field of the state. The values are numbers, whereas a Work encodes itself as text.
+type storedWorks map[clock.Micros]uint8
 
 func appendWorks(b []byte, key string, outcomes []RecentOutcome) []byte {
 	var works storedWorks
 	for i := range outcomes {
 		if o := &outcomes[i]; o.Work != jobtype.RegularWork {
-			works = lazymap.Set(works, o.Fire, o.Work)
+			works = lazymap.Set(works, o.Fire, uint8(o.Work))
 		}
 	}
 	if works == nil {
@@ -30,6 +30,6 @@ func (w storedWorks) attach(outcomes []RecentOutcome) {
 		return
 	}
 	for i := range outcomes {
-		outcomes[i].Work = w[outcomes[i].Fire]
+		outcomes[i].Work = jobtype.Work(w[outcomes[i].Fire])
 	}
 }

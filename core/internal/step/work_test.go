@@ -217,6 +217,13 @@ func TestHistoryKeepsTheWorkOfEachRun(t *testing.T) {
 	}
 }
 
+func TestWorkIsStoredAsANumber(t *testing.T) {
+	outcomes := []RecentOutcome{{Fire: 1, Work: jobtype.CustomWork}, {Fire: 2}, {Fire: 3, Work: jobtype.PastWork}}
+	if got, want := string(appendWorks(nil, "", outcomes)), `{"1":1,"3":2}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestEveryRunOfAManualJobIsRegular(t *testing.T) {
 	f := newFleetRecord(t, invoicesJob(schedule.Manual()), 1)
 	f.runAll(jobtype.Failed, Event{Type: EventRunNow})
