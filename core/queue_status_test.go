@@ -15,6 +15,7 @@ import (
 	"github.com/belfry-io/belfry/core/admintype"
 	"github.com/belfry-io/belfry/core/internal/clustertest"
 	"github.com/belfry-io/belfry/internal/base/ctxtime"
+	"github.com/belfry-io/belfry/internal/testutil/faultstore"
 )
 
 // enqueueBatch enqueues n tasks in one batch. The handler defaults to "work".
@@ -182,7 +183,7 @@ func TestHeavy_QueuesCostDoesNotGrowWithTheBacklog(t *testing.T) {
 		}
 
 		enqueueBatch(c, 10, same(core.Task{Queue: "small"}))
-		got := countWith(c, readingStore{c.Store, new(int)})
+		got := countWith(c, faultstore.Bare(c.Store))
 		if large := got["default"]; large.Ready != 5000 || !large.AtLeast || got["small"].Ready != 10 || got["small"].AtLeast {
 			t.Errorf("without a fast count: %+v", got)
 		}

@@ -2,6 +2,7 @@ package transfer_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -189,12 +190,23 @@ func createLock(origin *site) func(*site) bool {
 		}
 	})
 	return func(s *site) bool {
-		stored := s.record("lock/lock").Version != 0
+		stored := s.record("lock/lock").Version != 0 || tokenFloor(s) >= first.Token()
 		next, err := s.TryLock(ctx, "lock")
 		must(s.t, err)
 		must(s.t, next.Unlock(ctx))
 		return stored && next.Token() > first.Token()
 	}
+}
+
+// tokenFloor returns the highest token of the locks that a site has deleted.
+func tokenFloor(s *site) uint64 {
+	var floor struct {
+		Token uint64 `json:"t"`
+	}
+	if rec := s.record("lock/"); rec.Version != 0 {
+		must(s.t, json.Unmarshal(rec.State, &floor))
+	}
+	return floor.Token
 }
 
 func createQueue(origin *site) func(*site) bool {
