@@ -35,8 +35,8 @@ func (l *Lock) Unlock(ctx context.Context) error {
 }
 
 // Lock acquires the named distributed lock. It blocks until the lock is free or ctx is done, and also
-// waits while the store is unreachable. A free lock goes to the process that has waited
-// longest. A lock is free once its holder has unlocked it, or has been dead for [Options.SessionTTL].
+// waits while the store is unreachable. A lock is free once its holder has unlocked it, or has been dead
+// for [Options.SessionTTL]. It then goes to the process that has waited longest.
 //
 // Any Scheduler can hold locks. A lock that Lock returns during [Scheduler.Run] is lost when Run ends,
 // so prefer [Scheduler.WithLock]. Locks are not reentrant, so they also exclude the goroutines of one
@@ -50,7 +50,7 @@ func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
 
 // TryLock is like [Scheduler.Lock], but returns [ErrLocked] if the lock is held or others are waiting
 // for it, and fails if the store is unreachable. It can take about [Options.SessionTTL] to open the
-// pod's session, or to confirm that a silent holder is dead.
+// pod's session, or to confirm that a holder without heartbeats is dead.
 func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	return acquire(ctx, name, s.locks.TryLock)
 }

@@ -17,8 +17,8 @@ func (t *Task) checkOnFailure(c *validate.Errors) {
 	}
 }
 
-// requireOnFailureJobs rejects a task whose failure would trigger a job that does not exist. It reads each job
-// only until it has found it once.
+// requireOnFailureJobs rejects a task whose failure would trigger a job that does not exist. It remembers the
+// jobs that it has found.
 func (s *Scheduler) requireOnFailureJobs(ctx context.Context, task *Task) error {
 	for _, id := range task.OnFailure {
 		if _, found := s.failureJobs.Load(id); found {
@@ -27,7 +27,7 @@ func (s *Scheduler) requireOnFailureJobs(ctx context.Context, task *Task) error 
 		switch _, err := s.Job(ctx, id); {
 		case err == nil:
 			s.failureJobs.Store(id, true)
-		case errors.Is(err, ErrNotFound): // any other error is left to the write, which may not have it
+		case errors.Is(err, ErrNotFound): // after any other error, the task is still stored if possible
 			return &FieldError{Field: "on_failure", Problem: fmt.Sprintf("the job %q does not exist", id), Remedy: "store the job first"}
 		}
 	}

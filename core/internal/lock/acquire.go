@@ -244,7 +244,9 @@ func (a *acquisition) decide(ctx context.Context, h *Hold, r *record) (*storetyp
 		return nil, none, err
 	case found == none && r.Claim != "" && r.Position(a.id) > 0: // the dead holder's lock is for an earlier waiter
 		r.Free(now)
-		a.queued = a.queues && r.Enqueue(a.id) || a.queued
+		if a.queues && r.Enqueue(a.id) {
+			a.queued = true
+		}
 		return r.announce(), held, nil
 	case found == none:
 		return a.take(h, r, now), none, nil

@@ -60,7 +60,7 @@ func HistoryOf(spec *jobdef.Spec, outcomes []EndedRun, pod func(session string) 
 // SlotOf returns the slot of outcome number seq in a ring buffer of keep entries.
 func SlotOf(seq uint64, keep int) int { return int(seq % uint64(keep)) }
 
-// OutcomeOf converts ended to an [jobtype.Outcome]. The pod function returns the pod name for a session, or
+// OutcomeOf converts ended to a [jobtype.Outcome]. The pod function returns the pod name for a session, or
 // "" if the name is unknown.
 func OutcomeOf(spec *jobdef.Spec, ended *EndedRun, pod func(session string) string) *StoredOutcome {
 	out := &StoredOutcome{

@@ -151,7 +151,7 @@ func DecodeBrief(b []byte) (o StoredOutcome, truncated bool, err error) {
 	return o, e.Truncated, nil
 }
 
-// attemptJSON is the stored form of an [jobtype.Attempt] in a record's history.
+// attemptJSON is the stored form of a [jobtype.Attempt] in a record's history.
 type attemptJSON struct {
 	Number  int    `json:"number"`
 	Kind    string `json:"kind"`

@@ -48,7 +48,7 @@ func AttemptsOf(run *Run, pod func(session string) string) []jobtype.Attempt {
 	return list
 }
 
-// Describe converts t to an [jobtype.Attempt]. The pod function is the same as for [AttemptsOf].
+// Describe converts t to a [jobtype.Attempt]. The pod function is the same as for [AttemptsOf].
 func (t *PastAttempt) Describe(pod func(session string) string) jobtype.Attempt {
 	return jobtype.Attempt{
 		Number:  t.Attempt,

@@ -279,7 +279,7 @@ func (state *State) PresumedLost(run *Run) int {
 	})
 }
 
-// A PastAttempt is the form in which the state stores an [jobtype.Attempt].
+// A PastAttempt is the form in which the state stores a [jobtype.Attempt].
 type PastAttempt struct {
 	Attempt int                 `json:"a"`
 	Kind    jobtype.OutcomeKind `json:"k"` // stored as a number
